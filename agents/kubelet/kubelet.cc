@@ -382,7 +382,7 @@ void Kubelet::start_pool_watch() {
 void Kubelet::start_reclaimer() {
   if (!options_.gauges) return;
   auto pods = [this] { return all_pods(); };
-  auto drop_logs = [this] { return keeper_.give_way(); };
+  auto drop_logs = [this](bool before_eviction) { return keeper_.give_way(before_eviction); };
   auto find_volume = [this](const std::string& name) {
     Object own = volumes_.volume_in(name);
     return own ? own : known_.find({&schema::builtin_kind("", "persistentvolumes"), "", name});

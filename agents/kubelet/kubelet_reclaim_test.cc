@@ -120,6 +120,10 @@ TEST_F(ReclaimTest, KeptLogsGiveWayBeforeAPodIsEvicted) {
   };
   world_.run_for(seconds(120));
   ASSERT_TRUE(is_kept());
+  fake_->set(Signal::kImageDisk, 160);
+  world_.run_for(seconds(120));
+  ASSERT_TRUE(is_kept()) << "a few bytes are worth more than they would free";
+  fake_->set(Signal::kImageDisk, 1000);
   fake_->on_read = [&] { fake_->set(Signal::kNodeDisk, is_kept() ? 50 : 500); };
   world_.run_for(seconds(120));
   EXPECT_FALSE(is_kept());

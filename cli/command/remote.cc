@@ -319,6 +319,9 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
   // Some verbs show all namespaces unless -n is given, and "default" is what no namespace means.
   const std::string ns = cluster ? cluster->context.ns : namespace_of_file(verb, options);
   bool has_namespace = !ns.empty() && (ns != "default" || !cluster);
+  if (has_namespace && !cluster && declares_option(verb, "namespace") &&
+      options.given("namespace") && options.text("namespace") != ns)
+    return Error(Code::kForbidden, options.text("file") + " has only the namespace " + ns);
   if (has_namespace && declares_option(verb, "namespace") && !options.given("namespace")) {
     arguments.insert(arguments.begin(), fmt::format("--namespace={}", ns));
     auto with_namespace = options_of(verb).parse(arguments);

@@ -127,7 +127,8 @@ def main() -> bool:
     if not arguments.folder.is_dir():
         parser.error(f"{arguments.folder} doesn't exist; `tests/applications/run record` creates it")
     applications = [Results(folder) for folder in sorted(arguments.folder.iterdir())]
-    truths = {folder: truth for results in applications for folder, truth in results.incidents().items() if truth.set_aside == arguments.set_aside}
+    groups = {False, True} if arguments.check else {arguments.set_aside}
+    truths = {folder: truth for results in applications for folder, truth in results.incidents().items() if truth.set_aside in groups}
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         answers = pool.map(replayed_answer, truths, truths.values()) if arguments.replay else [(folder / "why.json").read_text() for folder in truths]
     judged = {folder: (truth, verdict_of(answer)) for (folder, truth), answer in zip(truths.items(), answers, strict=True)}

@@ -136,6 +136,7 @@ for text in fancy-mode "logs in with *"; do lacks "$text" content redacted; done
 expect "web:80" in_file redacted top calls
 refuse "has only the namespace shop" in_file ann get nodes
 refuse "has only the namespace shop" in_file shop get pods -n bank
+refuse "has only the namespace shop" in_file shop why -n bank
 refuse "has only the namespace shop" in_file vic get secrets
 refuse "but not restored" kubus restore shop.kubus --state "$work/restored"
 

@@ -193,20 +193,24 @@ void Keeper::trim_requests(std::optional<requests::Sizes> room) {
       [this, left](const Status&) { requests_ = *left; });
 }
 
-bool Keeper::give_way() {
+bool Keeper::give_way(bool before_eviction) {
   constexpr std::chrono::seconds kMaxWait{15}, kPause{60};
   constexpr uint64_t kSmallBytes = 16 << 20;
+  const uint64_t least = before_eviction ? 0 : kSmallBytes;
   bus::Instant now = ports_.clock.now();
-  if (jobs_ == 0 && bytes_ + requests_.figures + requests_.lines == 0) {
+  const bool is_small = std::max({bytes_, requests_.figures, requests_.lines}) <= least;
+  if (is_small && (jobs_ == 0 || !before_eviction)) {
     giving_way_.reset();
     return false;
   }
   if (!giving_way_ || now - *giving_way_ > kPause) giving_way_ = now;
-  auto half = [&](uint64_t bytes) { return bytes > kSmallBytes ? bytes / 2 : 0; };
+  auto half = [&](uint64_t bytes) {
+    return bytes > kSmallBytes ? std::max(bytes / 2, least) : least;
+  };
   // Access logs go first.
-  trim_requests(
-      requests::Sizes{requests_.lines > 0 ? requests_.figures : half(requests_.figures), 0});
-  if (requests_.lines == 0) trim(half(bytes_));
+  const bool has_lines = requests_.lines > least;
+  trim_requests(requests::Sizes{has_lines ? requests_.figures : half(requests_.figures), least});
+  if (!has_lines) trim(half(bytes_));
   // Neither a slow disk nor a steady flow of new logs may hold back evictions.
   return now - *giving_way_ < kMaxWait;
 }

@@ -48,8 +48,10 @@ class Keeper {
   using OnMeasured = std::function<void(const std::vector<Usage>&)>;
   void on_measured(OnMeasured handler) { on_measured_ = std::move(handler); }
   void keep_pressure(const std::string& uid, const PodPressure& pressure);
-  // Starts to remove half of the files. Returns whether space will become free soon.
-  bool give_way();
+  // Starts to remove half of the files. Returns whether space will become free soon. Unless Pods
+  // are about to be evicted, the last few MiB stay: they would free little, and `kubus why` needs
+  // them.
+  bool give_way(bool before_eviction);
 
   // Returns the kept logs of a Pod.
   void find_logs(const std::string& uid, Runtime::Done<std::vector<RunLog>> done);

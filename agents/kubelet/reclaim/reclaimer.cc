@@ -71,7 +71,7 @@ void Reclaimer::on_timeout() {
   volumes_.check(pressure().node_disk_is_short);
   report_pressure();
   if (can_use_kept_space(crossed, now) &&
-      (edges_.drop_kept_logs() || volumes_.drop_kept_on_node_disk())) {
+      (edges_.drop_kept_logs(!crossed.empty()) || volumes_.drop_kept_on_node_disk())) {
     timer_ = ports_.clock.after(kCheckWhileFreeing, [this] { on_timeout(); });
     return;
   }

@@ -47,8 +47,8 @@ class Reclaimer {
     std::shared_ptr<Gauges> gauges;
     NodeAgent& node;
     PodWorkers& workers;
-    std::function<std::vector<Object>()> pods;  // of this node
-    std::function<bool()> drop_kept_logs;       // see Keeper
+    std::function<std::vector<Object>()> pods;                 // of this node
+    std::function<bool(bool before_eviction)> drop_kept_logs;  // see Keeper
     VolumeWatch::Volumes volumes;
     IsConfined is_confined;
   };

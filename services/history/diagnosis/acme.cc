@@ -71,7 +71,7 @@ Verdict check_acme(View& view, const Object& requester) {
                     off ? acme::fault::kOff : acme::fault::kCannotOrder, entry.secret.name);
     if (off) return out;
     if (!moment.patient) out.impact = out.summary = "Its certificate is overdue";
-    out.message += ", and kubus-acme reports no failure: it doesn't run, or is busy";
+    out.message += ", and kubus-acme reports no failure: it is off, doesn't run, or is busy";
     out.missing = entry.secret;
     return out;
   }

@@ -108,6 +108,7 @@ TEST_F(WhyRequests, RefusalsThatBeginWithAReleaseAreItsFault) {
   run_pod("api-new");
   serve(20, {{"api-new", 403}});
   expect_cause(ask(), release, Certainty::kInferred);
+  EXPECT_EQ(explain_all(source_, "default", {.gauges = &gauges_})->problems.size(), 1U);
 }
 
 TEST_F(WhyRequests, FailedTestRequestsCountUntilTheNextRelease) {
@@ -556,6 +557,19 @@ TEST_F(WhyCalls, CallsThatHaveRecoveredAreInThePastWhileTheirProblemIsOpen) {
   work(4, 0);
   EXPECT_EQ(ask(key("statefulsets", "worker")).summary, "Calls have failed") << text_;
   EXPECT_THAT(text_, HasSubstr("none is needed"));
+}
+
+TEST_F(WhyCalls, AMissingCertificateHidesNoFailingCalls) {
+  change("ann", "ingresses", "shop",
+         R"({"metadata":{"annotations":{"kubus.io/acme":"true"}},
+         "spec":{"tls":[{"hosts":["shop.test"],"secretName":"tls"}]}})");
+  call(60, 200, answers_after(4));
+  ASSERT_EQ(ask().reason, "CertificateFailed") << text_;
+  call(20, 200, answers_after(4, 10));
+  EXPECT_EQ(ask().place, key("pods", "db-0")) << text_;
+  EXPECT_THAT(text_, HasSubstr("certificate"));
+  const auto all = explain_all(source_, "default", {.gauges = &gauges_});
+  EXPECT_EQ(all->problems.at(0).reason, "CallsFailing");
 }
 
 TEST_F(WhyCalls, TheLimitsOfThePlaceAreCauses) {

@@ -50,6 +50,15 @@ Status set_api(const std::string& api, ClusterConfig* config) {
   return {};
 }
 
+// The error has the last words of the program.
+Status await_listener(ChildProcess& program, const std::string& address, uint16_t port) {
+  for (int poll = 0; poll < kMaxPolls && program.runs(); ++poll) {
+    if (listens(address, port)) return {};
+    ::poll(nullptr, 0, kPollEveryMs);
+  }
+  return Error(Code::kUnavailable, program.last_error());
+}
+
 }  // namespace
 
 Result<std::unique_ptr<PrivateReplay>> PrivateReplay::start(const PrivateReplayOptions& options) {
@@ -133,6 +142,11 @@ Status PrivateReplay::run(const PrivateReplayOptions& options) {
     credentials = layout_.credentials("replay");
     auto bus = add({find_program("nats-server"), "-c", layout_.bus_config()}, "nats-server");
     if (!bus) return bus.error();
+    if (Status s = await_listener(**bus, kLoopback, config_.bus_port); !s)
+      return Error(
+          s.error().code,
+          "the replay's bus can't be reached; is the loopback interface up? Its last output: " +
+              s.error().message);
   }
   std::vector<std::string> argv{find_program("kubus-replay"),
                                 "--credentials",
@@ -158,12 +172,9 @@ Status PrivateReplay::run_gateway(const PrivateReplayOptions& options) {
   if (options.standing) argv.insert(argv.end(), {"--exported-at", std::to_string(time_ns_)});
   auto gateway = add(argv, "gateway");
   if (!gateway) return gateway.error();
-  for (int poll = 0; poll < kMaxPolls; ++poll) {
-    if (listens(config_.listen, config_.api_port)) return {};
-    if (!(*gateway)->runs()) return Error(Code::kUnavailable, (*gateway)->last_error());
-    ::poll(nullptr, 0, kPollEveryMs);
-  }
-  return Error(Code::kUnavailable, "the gateway doesn't listen: " + (*gateway)->last_error());
+  if (Status s = await_listener(**gateway, config_.listen, config_.api_port); !s)
+    return Error(s.error().code, "the gateway doesn't listen: " + s.error().message);
+  return {};
 }
 
 ChildProcess* PrivateReplay::ended() {

@@ -64,6 +64,12 @@ bool is_passing(const Finding& finding, int64_t now_ns) {
   }
 }
 
+// An object has one finding. One of these can last for weeks, and must not hide an outage.
+bool is_warning(std::string_view reason) {
+  using enum diagnosis::Reason;
+  return reason == name_of(kCertificateFailed) || reason == name_of(kCertificateExpiring);
+}
+
 // The diagnosis takes a workload without replicas for intended. Whoever asks about its Service
 // wants to know why nothing answers.
 std::optional<Finding> without_backends(Reader& reader, const Object& service) {
@@ -128,13 +134,6 @@ std::optional<Finding> problem_in_state(Reader& reader, const ObjectKey& key) {
   if (auto drain = blocked_drain_of(reader, object)) return drain;
   return key.kind->builtin_resource() == "services" ? without_backends(reader, object)
                                                     : std::nullopt;
-}
-
-std::optional<Finding> problem_of(Reader& reader, const Object& object) {
-  auto finding = problem_in_state(reader, object.key());
-  if (finding || reader.options().patient) return finding;
-  finding = request_finding_of(reader, object);
-  return finding ? finding : call_finding_of(reader, object);
 }
 
 // Returns the last lines of the finding's container. Adds a note if a file lacks them.
@@ -468,6 +467,51 @@ std::optional<Explanation> of_odd_traffic(Reader& reader, const Object& object,
   return std::nullopt;
 }
 
+// Returns the failure that the nodes have measured, with or without a Problem.
+std::optional<Explanation> of_measurements(Reader& reader, const Object& object) {
+  if (reader.options().patient) return std::nullopt;
+  std::optional<Explanation> out;
+  if (const auto finding = request_finding_of(reader, object)) {
+    out = of_problem(reader, *finding);
+    if (finding->reason != diagnosis::Reason::kRequestsSlow || out->root) return out;
+  }
+  // A program can answer with an error page and the status 200. Then only its calls fail, and they
+  // date the fault better than a slowness does.
+  const auto calls = call_finding_of(reader, object);
+  if (!calls) return out;
+  Explanation by_calls = of_problem(reader, *calls);
+  return !out || out->path.empty() || (by_calls.cause && !out->cause) ? by_calls : out;
+}
+
+std::optional<Explanation> of_outage(Reader& reader, const Object& route) {
+  Explanation unused;
+  auto measured = of_measurements(reader, route);
+  return measured ? measured : of_odd_traffic(reader, route, &unused);
+}
+
+// Returns nullopt if neither the state nor the measurements show a problem.
+std::optional<Explanation> of_any_problem(Reader& reader, const Object& object) {
+  const auto finding = problem_in_state(reader, object.key());
+  if (!finding) return of_measurements(reader, object);
+  const bool may_hide = is_warning(diagnosis::name_of(finding->reason));
+  auto outage = may_hide ? of_outage(reader, object) : std::nullopt;
+  return outage ? outage : of_problem(reader, *finding);
+}
+
+// Hangs, refusals and failed test requests open no Problem, so only a closer look finds them.
+void add_quiet_outages(Reader& reader, const std::string& ns, Overview* out) {
+  constexpr size_t kMaxRoutes = 8;
+  if (!std::ranges::all_of(out->problems, is_warning, &Explanation::reason)) return;
+  for (const Object& route : some_routes_in(reader, ns, kMaxRoutes)) {
+    auto outage = of_outage(reader, route);
+    if (!outage) continue;
+    std::erase_if(out->problems,
+                  [&](const Explanation& one) { return one.subject == route.key(); });
+    out->problems.insert(out->problems.begin(), *std::move(outage));
+    out->checked = out->unchecked = {};
+  }
+}
+
 // Checks the ports of the Services that were edited last.
 void add_wrong_ports(Reader& reader, const std::string& ns, std::vector<Explanation>* problems) {
   constexpr size_t kMaxChecked = 16;
@@ -679,8 +723,8 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
     auto lost = of_lost_host(reader, key);
     if (!lost) return Error(Code::kNotFound, "no route has the host " + options.lost_host);
     out = *std::move(lost);
-  } else if (auto finding = problem_of(reader, found->front())) {
-    out = of_problem(reader, *finding);
+  } else if (auto problem = of_any_problem(reader, found->front())) {
+    out = *std::move(problem);
   } else if (found->front().terminating()) {
     out = of_deletion(reader, key, true);
   } else {
@@ -719,6 +763,8 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
   }
   out.unexplained = explained - std::min(explained, options.max_explained);
   if (!options.patient) add_wrong_ports(reader, ns, &out.problems);
+  if (!options.patient && options.gauges != nullptr && !ns.empty())
+    add_quiet_outages(reader, ns, &out);
   bool plans_undo = options.undo_of_namespaces || !ns.empty();
   for (const ObjectKey& key : deleted_namespaces(reader, ns))
     out.deletions.push_back(of_deletion(reader, key, false, plans_undo));

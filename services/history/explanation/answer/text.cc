@@ -196,7 +196,7 @@ std::string headline(const Explanation& e, const std::string& ns) {
 Row cause_row(const Explanation& e) {
   if (e.cause) {
     return {1, e.certainty == Certainty::kRecorded ? "cause" : "likely cause",
-            change_text(*e.cause, e.subject.ns, e.now_ns)};
+            change_text(*e.cause, e.subject.ns, e.now_ns, e.cause->act), e.cause->act ? 3U : 2U};
   }
   if (e.guess && !e.guess->change) return {1, "best guess", "a fault that no change has caused"};
   if (e.guess)

@@ -200,6 +200,7 @@ class Trail {
 
   void visit_peer(const Case& caller, const Peer& peer, size_t hops) {
     ObjectKey key = peer.service.key();
+    if (!peer.addressed && is_client(caller, key)) return;
     Strength link = link_to(peer, hops);
     if (decide(service_check(reader_, key, caller.workload.key(), period_), link)) return;
     suspect_redirections(peer);
@@ -241,6 +242,18 @@ class Trail {
     auto may_lead_there = [&](const Hop* hop) { return !hop->service || hop->service == service; };
     return !broke_ || !graph.measures() || !graph.unchecked().empty() ||
            std::ranges::any_of(hops, may_lead_there);
+  }
+
+  // Whether the measured calls go only in the other direction.
+  bool is_client(const Case& callee, const ObjectKey& service) {
+    if (may_call(callee, service)) return false;
+    CallGraph graph(reader_, onset_ns_ / kSecond);
+    for (const ObjectKey& workload : graph.workloads_behind(service)) {
+      for (const Hop* hop : graph.hops_from(workload)) {
+        if (graph.workloads_behind(hop->service).contains(callee.workload.key())) return true;
+      }
+    }
+    return false;
   }
 
   // A backend stays ready when its certificate expires.

@@ -60,6 +60,7 @@ class Walk {
 
   Hops along(const Hop& hop) {
     const calls::Worsening& worse = *hop.worse;
+    passed_.insert(hop.caller);
     // No program behind the peer causes these.
     if (hop.fails_with({Failure::kLoss, Failure::kHandshake}) || is_fault_of_caller(graph_, hop))
       return {&hop};

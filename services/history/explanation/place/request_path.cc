@@ -283,6 +283,8 @@ std::string failing_pods_text(const Tier& tier, const std::string& ns) {
     if (one.answers) good.push_back(&one);
   }
   if (bad.empty()) return "";
+  if (std::ranges::any_of(bad, &SeenPod::present))
+    std::erase_if(bad, [](const SeenPod* one) { return !one->present; });
   auto pods = [](size_t count, const char* kind) {
     return count == 1 ? fmt::format("the {}Pod", kind) : fmt::format("the {} {}Pods", count, kind);
   };

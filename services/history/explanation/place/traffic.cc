@@ -58,7 +58,9 @@ Traffic measure(Reader& reader, const std::string& ns, const std::string& owner,
 requests::Tally sum_since(const Traffic& traffic, int64_t since, int64_t until = INT64_MAX) {
   requests::Tally out;
   for (const requests::Figures& one : traffic.figures) {
-    if (one.start >= since && one.start < until) out += one.sum();
+    // Older figures have steps of a minute, which count if they reach into the range.
+    const int64_t last = one.start + std::max<int64_t>(one.seconds - requests::kIntervalSeconds, 0);
+    if (last >= since && one.start < until) out += one.sum();
   }
   return out;
 }
@@ -72,29 +74,14 @@ std::string lately_text(Reader& reader, const Traffic& traffic) {
       requests::latency_text(sum.quantile_ms(0.95)));
 }
 
-requests::RouteName name_of(const ObjectKey& route) {
-  return {route.ns, std::string(route.kind->builtin_resource()), route.name};
-}
-
-// Records no missing right. Returns none for all namespaces.
-std::vector<ObjectKey> some_routes_in(Reader& reader, const std::string& ns, size_t limit) {
-  std::vector<ObjectKey> out;
-  if (ns.empty()) return out;
-  for (const std::string_view resource : {"ingresses", "httproutes"}) {
-    const auto all = inquiry::read_objects(reader, {&requests::route_kind(resource), ns, {}}, "",
-                                           "", reader.options().at);
-    for (size_t i = 0; all && i < std::min(all->size(), limit); ++i) out.push_back((*all)[i].key());
-  }
-  return out;
-}
-
 // A site with few visitors can have failed its test requests, unless a release has followed them.
 void add_failed_tests(Reader& reader, const ObjectKey& route, Traffic* traffic) {
   constexpr uint64_t kFewRequests = 20;
   const int64_t now = reader.now_ns() / kSecond;
   if (!traffic->known || sum_since(*traffic, now - kLatelySeconds).total() >= kFewRequests) return;
   const std::vector<requests::Figures> tests = reader.options().gauges->test_requests(
-      name_of(route), (now - requests::kRecentSeconds) * kSecond, reader.now_ns());
+      {route.ns, std::string(route.kind->builtin_resource()), route.name},
+      (now - requests::kRecentSeconds) * kSecond, reader.now_ns());
   if (tests.empty() || tests.back().sum().errors() == 0) return;
   const std::vector<int64_t> releases = times_of_last_commands(reader, route.ns, 1);
   if (!releases.empty() && releases[0] >= tests.back().start) return;
@@ -199,6 +186,17 @@ void check_logs(Reader& reader, const Object& object, Explanation* out) {
 
 ObjectKey route_key(const requests::RouteName& route) {
   return {&requests::route_kind(route.resource), route.ns, route.name};
+}
+
+std::vector<Object> some_routes_in(Reader& reader, const std::string& ns, size_t limit) {
+  std::vector<Object> out;
+  for (const std::string_view resource : {"ingresses", "httproutes"}) {
+    const auto all = inquiry::read_objects(reader, {&requests::route_kind(resource), ns, {}}, "",
+                                           "", reader.options().at);
+    if (all) out.insert(out.end(), all->begin(), all->end());
+  }
+  out.resize(std::min(out.size(), limit));
+  return out;
 }
 
 Traffic traffic_of(Reader& reader, const Object& object) {
@@ -312,11 +310,6 @@ void add_request_findings(Reader& reader, const std::string& ns,
   std::map<requests::RouteName, std::vector<requests::Figures>> by_route;
   for (const requests::Figures& one : all.figures) by_route[one.route].push_back(one);
   constexpr size_t kMaxCloserLooks = 8;
-  for (const ObjectKey& key : some_routes_in(reader, ns, kMaxCloserLooks)) {
-    Traffic own{.figures = by_route[name_of(key)], .known = all.known};
-    add_failed_tests(reader, key, &own);
-    by_route[name_of(key)] = std::move(own.figures);
-  }
   size_t closer_looks = 0;
   for (const auto& [name, figures] : by_route) {
     ObjectKey key = route_key(name);

@@ -25,6 +25,8 @@ Traffic traffic_of(Reader& reader, const Object& object);
 // seeks a rise of any 4xx, or a sudden silence. Scanners cause the one and a quiet hour the other,
 // but a broken login and a hang look the same.
 Traffic odd_traffic_of(Reader& reader, const Object& object);
+// Records no missing right.
+std::vector<Object> some_routes_in(Reader& reader, const std::string& ns, size_t limit);
 ObjectKey route_key(const requests::RouteName& route);
 
 // Whether the requests are answered late or never, and not with an error of the program.

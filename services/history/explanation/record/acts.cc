@@ -149,7 +149,7 @@ Suspect weigh_act(const Change& act, const Clues& clues, const std::string& know
     if (mentions(known, word) || naming_of(clues.errors, word, "") == Naming::kNone) continue;
     out.strength = Strength::kFits;
     out.change.evidence = fmt::format(
-        "The Pods worked until it reached their peer. The error names \"{}\" of its command.",
+        "The Pods worked until it used their backend. The error names \"{}\" of its command.",
         word);
   }
   return out;

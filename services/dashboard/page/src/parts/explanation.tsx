@@ -98,9 +98,25 @@ function triggerText({ author, type, object, changes }: Change): string {
   return `It took effect with ${shownName(author)}'s ${what}.`;
 }
 
+/** Starts a note about a failing certificate, which is no part of the cause. */
+const CERTIFICATE = 'Certificate: ';
+
+function Certificate({ diagnosis }: { diagnosis: Diagnosis }) {
+  const note = diagnosis.notes.find((one) => one.startsWith(CERTIFICATE));
+  if (!note) return null;
+  return (
+    <Fact label="Certificate">
+      <p className="muted">
+        <Prose text={note.slice(CERTIFICATE.length)} />
+      </p>
+    </Fact>
+  );
+}
+
 function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
   const { cause, bestGuess, lastChange, certainty, trigger, subject, missingRights, otherChanges } = diagnosis;
-  const notes = [...(trigger ? [triggerText(trigger)] : []), ...diagnosis.notes].join(' ');
+  const ofCause = diagnosis.notes.filter((note) => !note.startsWith(CERTIFICATE));
+  const notes = [...(trigger ? [triggerText(trigger)] : []), ...ofCause].join(' ');
   const change = cause ?? bestGuess?.change ?? (diagnosis.fault ? undefined : lastChange);
   if (!change && diagnosis.state === 'healthy') return null;
   let label = cause ? causeLabel(diagnosis) : 'Cause';
@@ -129,7 +145,7 @@ function OtherChanges({ diagnosis, resolved }: ExplanationProps) {
   const listed = cause ? otherChanges.slice(0, MAX_OTHERS) : otherChanges;
   const rest = otherChanges.length - listed.length;
   return (
-    <Fact label="Also changed">
+    <Fact label={!cause && listed.some((change) => change.undo) ? 'Candidates' : 'Also changed'}>
       {listed.map((change) => (
         <Fragment key={change.revision}>
           <ChangeOf change={change} home={subject.namespace} />
@@ -298,6 +314,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         )}
         <OtherChanges diagnosis={diagnosis} resolved={resolved} />
         <WayBack diagnosis={{ ...diagnosis, wayBack: (bestGuess ?? diagnosis).wayBack }} resolved={resolved} />
+        <Certificate diagnosis={diagnosis} />
         <Limits of={diagnosis} />
       </dl>
     </section>
