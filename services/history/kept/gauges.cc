@@ -134,9 +134,11 @@ std::vector<requests::Figures> Gauges::test_requests(const requests::RouteName& 
                                                      int64_t since_ns, int64_t until_ns) {
   constexpr int64_t kLines = 1000;
   const ObjectKey place{&schema::builtin_kind("", "pods"), route.ns, ""};
-  if (!fetch_) return {};
+  auto [answer, is_new] = tests_.try_emplace({route, since_ns, until_ns});
+  std::vector<requests::Figures>& out = answer->second;
+  if (!is_new || !fetch_) return out;
   const auto nodes = serving_nodes(source_, place, kAccessLog);
-  if (!nodes) return {};
+  if (!nodes) return out;
   NodeQuestions questions{place, kAccessLog, {}};
   for (const std::string& node : *nodes) {
     wire::ConnectT& options = questions.options[node];
@@ -151,8 +153,6 @@ std::vector<requests::Figures> Gauges::test_requests(const requests::RouteName& 
                       count_test_request(line, &steps);
                     return true;
                   });
-  std::vector<requests::Figures> out;
-  out.reserve(steps.size());
   for (auto& [start, step] : steps)
     out.push_back({route, "", start, requests::kIntervalSeconds, std::move(step.rows)});
   return out;

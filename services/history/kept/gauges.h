@@ -63,6 +63,8 @@ class Gauges {
   Fetch fetch_;
   std::map<std::string, Error> silent_;  // by endpoint
   std::map<std::vector<std::string>, Measured> answers_;
+  std::map<std::tuple<requests::RouteName, int64_t, int64_t>, std::vector<requests::Figures>>
+      tests_;
 };
 
 inline constexpr const char* kNoNodeServes =

@@ -570,6 +570,32 @@ TEST_F(WhyCalls, AMissingCertificateHidesNoFailingCalls) {
   EXPECT_THAT(text_, HasSubstr("certificate"));
   const auto all = explain_all(source_, "default", {.gauges = &gauges_});
   EXPECT_EQ(all->problems.at(0).reason, "CallsFailing");
+  call(20, 500, answers_after(4, 10));
+  EXPECT_THAT(explain_all(source_, "", {.gauges = &gauges_})->problems,
+              testing::Contains(testing::Field(&Explanation::reason, "RequestsFailing")));
+}
+
+TEST_F(WhyCalls, ABackendThatIsStuckKeepsTheCandidatesButNotTheCertaintyOfItsCaller) {
+  create("ann", "endpoints", R"({"metadata":{"name":"db"},"subsets":[{"addresses":
+      [{"ip":"10.1.0.9","targetRef":{"kind":"Pod","name":"db-0"}}],"ports":[{"port":5432}]}]})");
+  remove("system:evictor", "pods", "db-0");
+  create("ann", "pods", R"({"metadata":{"name":"db-0","labels":{"app":"db"}},
+      "spec":{"containers":[{"name":"c","image":"db"}]}})");
+  wait(400);
+  constexpr const char* kError = "dial tcp db:5432: connection refused";
+  crash("api-old", kError);
+  Explanation answer = why();
+  ASSERT_EQ(answer.root, key("pods", "db-0")) << text_;
+  EXPECT_EQ(answer.certainty, Certainty::kUnknown) << text_;
+
+  remove("ann", "pods", "api-old");
+  run_pod("api-again");
+  const uint64_t release = set_container("ann", "image", "api:2");
+  add_pod("api-new", "n1");
+  crash("api-new", kError);
+  answer = why();
+  ASSERT_EQ(answer.root, key("pods", "db-0")) << text_;
+  EXPECT_EQ(std::ranges::count(answer.others, release, &Change::revision), 1) << text_;
 }
 
 TEST_F(WhyCalls, TheLimitsOfThePlaceAreCauses) {

@@ -64,12 +64,6 @@ bool is_passing(const Finding& finding, int64_t now_ns) {
   }
 }
 
-// An object has one finding. One of these can last for weeks, and must not hide an outage.
-bool is_warning(std::string_view reason) {
-  using enum diagnosis::Reason;
-  return reason == name_of(kCertificateFailed) || reason == name_of(kCertificateExpiring);
-}
-
 // The diagnosis takes a workload without replicas for intended. Whoever asks about its Service
 // wants to know why nothing answers.
 std::optional<Finding> without_backends(Reader& reader, const Object& service) {
@@ -270,8 +264,9 @@ void follow_dependency(Reader& reader, const Repair& repair, size_t depth, Expla
   out->root_summary = root.impact;
   if (root.reason == diagnosis::Reason::kNodeLost)
     out->since_ns = std::min(out->since_ns, root.start * kSecond);
-  const Explanation before = *out;
+  const auto own_output = std::pair(out->output, out->error);
   out->cause = out->trigger = out->reversal = std::nullopt;
+  out->certainty = Certainty::kUnknown;
   out->guess.reset();
   out->fault = Fault::kNone;
   out->evidence = out->local_fault = out->full_volume = "";
@@ -279,8 +274,13 @@ void follow_dependency(Reader& reader, const Repair& repair, size_t depth, Expla
   out->others.clear();
   if (!out->where.empty()) out->checked.clear();
   follow(reader, root, depth + 1, repair.suspects, out);
-  if (out->output.empty())
-    std::tie(out->output, out->error) = std::tie(before.output, before.error);
+  if (out->output.empty()) std::tie(out->output, out->error) = own_output;
+  // What is merely stuck ranks no candidates.
+  for (const Suspect& one : repair.suspects) {
+    if (!out->cause && !one.change.cleared &&
+        std::ranges::count(out->others, one.change.revision, &Change::revision) == 0)
+      out->others.push_back(one.change);
+  }
   if (out->certainty == Certainty::kRecorded) out->certainty = Certainty::kInferred;
 }
 

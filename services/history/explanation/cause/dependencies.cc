@@ -186,6 +186,20 @@ class Trail {
         fmt::format("kubernetes.io/service-name={}", service.name()), kMaxPeers, at);
   }
 
+  // Returns the first address and port behind a Service.
+  std::pair<std::string, int> endpoint_of(const Object& service) {
+    for (const Object& slice : slices_of(service)) {
+      json::object whole = json_of(slice);
+      const json::array &ports = array_in(whole, "ports"),
+                        &endpoints = array_in(whole, "endpoints");
+      if (ports.empty() || endpoints.empty() || array_in(endpoints[0], "addresses").empty())
+        continue;
+      return {bare_text(array_in(endpoints[0], "addresses")[0]),
+              static_cast<int>(number_in(ports[0], "port"))};
+    }
+    return {};
+  }
+
   // Returns how strongly a fault on the way to the peer explains the failure.
   Strength link_to(const Peer& peer, size_t hops) const {
     bool answered = clues_.symptom == Symptom::kRejected ||
@@ -205,8 +219,9 @@ class Trail {
     if (decide(service_check(reader_, key, caller.workload.key(), period_), link)) return;
     suspect_redirections(peer);
     if (peer.external) {
+      const auto [address, port] = endpoint_of(peer.service);
       if (may_be_blocked())
-        decide(egress_check(reader_, caller.workload.key(), "", 0, period_), link);
+        decide(egress_check(reader_, caller.workload.key(), address, port, period_), link);
       return;
     }
     auto last = last_backend_of(reader_, key);
@@ -237,20 +252,19 @@ class Trail {
 
   // A database's user is often called after the application, whose Service then looks like a peer.
   bool may_call(const Case& caller, const ObjectKey& service) {
-    CallGraph graph(reader_, onset_ns_ / kSecond);
-    const Hops hops = graph.hops_from(caller.workload.key());
+    if (!broke_) return true;
+    const Hops hops = graph_.hops_from(caller.workload.key());
     auto may_lead_there = [&](const Hop* hop) { return !hop->service || hop->service == service; };
-    return !broke_ || !graph.measures() || !graph.unchecked().empty() ||
+    return !graph_.measures() || !graph_.unchecked().empty() ||
            std::ranges::any_of(hops, may_lead_there);
   }
 
   // Whether the measured calls go only in the other direction.
   bool is_client(const Case& callee, const ObjectKey& service) {
     if (may_call(callee, service)) return false;
-    CallGraph graph(reader_, onset_ns_ / kSecond);
-    for (const ObjectKey& workload : graph.workloads_behind(service)) {
-      for (const Hop* hop : graph.hops_from(workload)) {
-        if (graph.workloads_behind(hop->service).contains(callee.workload.key())) return true;
+    for (const ObjectKey& workload : graph_.workloads_behind(service)) {
+      for (const Hop* hop : graph_.hops_from(workload)) {
+        if (graph_.workloads_behind(hop->service).contains(callee.workload.key())) return true;
       }
     }
     return false;
@@ -454,6 +468,7 @@ class Trail {
   bool broke_;  // a container that worked has failed
   Period period_;
   int64_t onset_ns_;
+  CallGraph graph_{reader_, onset_ns_ / kSecond};
   std::vector<std::string> hosts_;  // of its direct peers
   std::set<ObjectKey> seen_;
   Dependencies out_;

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include "schemas/lib/base/json_reading.h"
-#include "schemas/lib/base/phrases.h"
 #include "services/common/kinds/images/uses.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/record/changes.h"

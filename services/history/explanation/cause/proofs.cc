@@ -19,11 +19,9 @@ boost::json::object pod_spec_in(const Object& workload) {
 
 std::vector<Object> events_matching(Reader& reader, const std::string& ns,
                                     const std::string& fields) {
-  auto found = inquiry::read_objects(reader, {&schema::builtin_kind("", "events"), ns, {}}, "",
-                                     fields, reader.options().at);
-  if (!found) return {};
-  std::ranges::sort(*found, {}, &Object::revision);
-  return *std::move(found);
+  auto found = reader.list_if_permitted(schema::builtin_kind("", "events"), ns, fields);
+  std::ranges::sort(found, {}, &Object::revision);
+  return found;
 }
 
 std::vector<Change> touching(std::vector<Change> changes, PathParts parts) {

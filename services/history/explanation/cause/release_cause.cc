@@ -31,14 +31,6 @@ struct Aftermath {
   Object revert = Object();    // the newest VolumeRevert, if the data has returned
 };
 
-// A missing right to snapshots hides no change, so the Reader must not record it.
-std::vector<Object> list_if_permitted(Reader& reader, const schema::KindInfo& kind,
-                                      const std::string& ns) {
-  auto all = inquiry::read_objects(reader, {&kind, ns, {}}, "", "", reader.options().at);
-  if (!all) return {};
-  return *std::move(all);
-}
-
 std::optional<Change> undo_in_force(Reader& reader, const std::string& ns, uint64_t release) {
   inquiry::Notes notes;
   const auto found = releases::list_releases(reader, {.ns = ns, .revision = release}, &notes);
@@ -52,7 +44,7 @@ std::optional<Change> undo_in_force(Reader& reader, const std::string& ns, uint6
 
 Aftermath aftermath_of(Reader& reader, const std::string& ns, const releases::Command& release) {
   Aftermath out{release.revision(), undo_in_force(reader, ns, release.revision())};
-  for (const Object& snapshot : list_if_permitted(reader, snapshots::kind(), ns)) {
+  for (const Object& snapshot : reader.list_if_permitted(snapshots::kind(), ns)) {
     if (!inquiry::precedes_request(snapshot, text_of(release.changes.front()->request_id())))
       continue;
     auto returns_to_it = [&](const Object& object) {
@@ -62,7 +54,7 @@ Aftermath aftermath_of(Reader& reader, const std::string& ns, const releases::Co
     out.data = Aftermath::Data::kCanReturn;
     out.snapshots += fmt::format("{}{}", out.snapshots.empty() ? "" : ", ", snapshot.name());
     if (!out.undo) continue;
-    for (const Object& revert : list_if_permitted(reader, snapshots::revert_kind(), ns)) {
+    for (const Object& revert : reader.list_if_permitted(snapshots::revert_kind(), ns)) {
       if (!returns_to_it(revert)) continue;
       out.data = Aftermath::Data::kReturned;
       if (!out.revert || out.revert.revision() < revert.revision()) out.revert = revert;
@@ -94,11 +86,9 @@ auto last_requests_in(const std::vector<requests::Figures>& figures, const reque
     int64_t bad = 0, good = 0;
   } last;
   for (const requests::Figures& one : figures) {
-    for (const auto& [place, tally] : one.rows) {
-      if (!rise.covers(place)) continue;
-      if (rise.bad_of(tally) > 0) last.bad = one.start;
-      if (rise.judged_of(tally) > rise.bad_of(tally)) last.good = one.start;
-    }
+    const requests::Tally tally = covered_by(rise, one);
+    if (rise.bad_of(tally) > 0) last.bad = one.start;
+    if (rise.judged_of(tally) > rise.bad_of(tally)) last.good = one.start;
   }
   return last;
 }
@@ -254,7 +244,7 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
   }
   // Most answers need no search for the release.
   if (!repair.is_over && !out->cause->migrates &&
-      list_if_permitted(reader, snapshots::kind(), out->cause->object.ns).empty())
+      reader.list_if_permitted(snapshots::kind(), out->cause->object.ns).empty())
     return;
   const auto state = migration_with(reader, *out->cause);
   if (!state || report_returned_data(reader, *out->cause, *state, out)) return;

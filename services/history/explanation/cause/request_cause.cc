@@ -24,9 +24,7 @@ namespace kubus::explanation {
 namespace {
 
 std::string plain_text_of(const std::optional<boost::json::value>& value) {
-  return !value               ? ""
-         : value->is_string() ? std::string(value->get_string())
-                              : boost::json::serialize(*value);
+  return value ? bare_text(*value) : "";
 }
 
 // Returns a name or value of the field that is in the text, and that is unlikely to be there by
@@ -213,10 +211,7 @@ class RequestInquiry {
     int64_t last_bad = 0;
     uint64_t good = 0;
     for (const requests::Figures& one : traffic_.figures) {
-      requests::Tally sum;
-      for (const auto& [place, tally] : one.rows) {
-        if (rise_.covers(place)) sum += tally;
-      }
+      const requests::Tally sum = covered_by(rise_, one);
       if (rise_.bad_of(sum) > 0) last_bad = one.start + one.seconds;
       good = one.start < last_bad ? 0 : good + rise_.judged_of(sum);
     }

@@ -204,10 +204,7 @@ class ScalingCase {
 std::optional<diagnosis::Finding> autoscaler_problem_of(Reader& reader, const Object& workload) {
   if (!workload.kind().namespaced || !replicas_of(workload)) return {};
   const auto& kind = schema::builtin_kind("autoscaling", "horizontalpodautoscalers");
-  auto all = inquiry::read_objects(reader, {&kind, std::string(workload.ns()), {}}, "", "",
-                                   reader.options().at);
-  if (!all) return {};
-  for (const Object& autoscaler : *all) {
+  for (const Object& autoscaler : reader.list_if_permitted(kind, std::string(workload.ns()))) {
     if (scale_target_of(autoscaler, reader.kinds()) != workload.key()) continue;
     auto out = reader.diagnose(autoscaler.key(), false);
     if (!out) continue;

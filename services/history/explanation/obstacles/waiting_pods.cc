@@ -186,9 +186,11 @@ void refine_waiting_cause(Reader& reader, const Case& problem, Explanation* out,
     json::value one = item_with(spec, "initContainers", "name", finding.container);
     return json::array{value_in(one, "name"), value_in(one, "command"), value_in(one, "args")};
   };
+  std::optional<Suspect> guessed = std::move(repair->guessed);
   *repair = blame_awaited(
       reader, problem.workload, finding.pod,
       {"the init container " + finding.container, "initContainers", program, false}, out);
+  repair->guessed = std::move(guessed);
   repair->by_hand = fmt::format("see what it waits for: `kubus logs {} -c {}`",
                                 name_in(finding.pod.key(), ""), finding.container);
 }

@@ -188,12 +188,24 @@ ObjectKey route_key(const requests::RouteName& route) {
   return {&requests::route_kind(route.resource), route.ns, route.name};
 }
 
+bool is_warning(std::string_view reason) {
+  using enum diagnosis::Reason;
+  return reason == name_of(kCertificateFailed) || reason == name_of(kCertificateExpiring);
+}
+
+requests::Tally covered_by(const requests::Rise& rise, const requests::Figures& step) {
+  requests::Tally sum;
+  for (const auto& [place, tally] : step.rows) {
+    if (rise.covers(place)) sum += tally;
+  }
+  return sum;
+}
+
 std::vector<Object> some_routes_in(Reader& reader, const std::string& ns, size_t limit) {
   std::vector<Object> out;
   for (const std::string_view resource : {"ingresses", "httproutes"}) {
-    const auto all = inquiry::read_objects(reader, {&requests::route_kind(resource), ns, {}}, "",
-                                           "", reader.options().at);
-    if (all) out.insert(out.end(), all->begin(), all->end());
+    const std::vector<Object> all = reader.list_if_permitted(requests::route_kind(resource), ns);
+    out.insert(out.end(), all.begin(), all.end());
   }
   out.resize(std::min(out.size(), limit));
   return out;
@@ -313,7 +325,8 @@ void add_request_findings(Reader& reader, const std::string& ns,
   size_t closer_looks = 0;
   for (const auto& [name, figures] : by_route) {
     ObjectKey key = route_key(name);
-    if (std::ranges::count(*findings, key, &diagnosis::Finding::subject) > 0) continue;
+    const auto known = std::ranges::find(*findings, key, &diagnosis::Finding::subject);
+    if (known != findings->end() && !is_warning(name_of(known->reason))) continue;
     if (Traffic odd = with_refusals({figures});
         odd.oddity != Traffic::Oddity::kNone &&
         sum_since({figures}, reader.now_ns() / kSecond - 60).client_errors() > 0)
@@ -331,8 +344,10 @@ void add_request_findings(Reader& reader, const std::string& ns,
     if (!route)
       all.unchecked.push_back(name_in(key, ns) +
                               ", which had bad requests, but is gone or hidden from you");
-    if (auto found = route ? request_finding_of(reader, route) : std::nullopt)
-      findings->push_back(*found);
+    auto found = route ? request_finding_of(reader, route) : std::nullopt;
+    if (!found) continue;
+    if (known != findings->end()) findings->erase(known);
+    findings->push_back(*std::move(found));
   }
   if (!findings->empty()) return;
   out->checked = {"the state of workloads, Services, routes and volumes"};

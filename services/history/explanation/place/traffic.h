@@ -25,6 +25,10 @@ Traffic traffic_of(Reader& reader, const Object& object);
 // seeks a rise of any 4xx, or a sudden silence. Scanners cause the one and a quiet hour the other,
 // but a broken login and a hang look the same.
 Traffic odd_traffic_of(Reader& reader, const Object& object);
+// An object has one finding. One of these can last for weeks, and must not hide an outage.
+bool is_warning(std::string_view reason);
+// Returns the requests of a step that the rise is about.
+requests::Tally covered_by(const requests::Rise& rise, const requests::Figures& step);
 // Records no missing right.
 std::vector<Object> some_routes_in(Reader& reader, const std::string& ns, size_t limit);
 ObjectKey route_key(const requests::RouteName& route);

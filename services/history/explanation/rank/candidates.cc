@@ -67,9 +67,7 @@ std::optional<bool> was_answered_well(const Traffic& traffic, int64_t time) {
   requests::Tally sum;
   for (const requests::Figures& step : std::views::reverse(traffic.figures)) {
     if (step.start + step.seconds > time || step.start + kReachSeconds < time) continue;
-    for (const auto& [place, tally] : step.rows) {
-      if (rise.covers(place)) sum += tally;
-    }
+    sum += covered_by(rise, step);
     if (requests::rules_out(rise.judged_of(sum), share)) return rise.share_in(sum) < share / 4;
   }
   return std::nullopt;

@@ -85,6 +85,7 @@ class Verdict {
         std::tie(further.path, further.place, further.where);
     evidence_.root = found->root;
     evidence_.nobody.local_fault = found->nobody.local_fault;
+    evidence_.nobody.saw_all &= !reader_.lacks_rights();
     add_indirect(found->suspects);
     judge();
   }

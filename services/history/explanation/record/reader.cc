@@ -13,6 +13,7 @@
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
+#include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/points.h"
 #include "services/history/replay/lane_source.h"
 
@@ -91,6 +92,12 @@ Object Reader::get(const ObjectKey& key, Revision at) {
   auto object = inquiry::object_in(*answer, *key.kind, answer->outcome().object());
   if (!object) fail(object.error());
   return object ? *object : Object();
+}
+
+std::vector<Object> Reader::list_if_permitted(const schema::KindInfo& kind, const std::string& ns,
+                                              const std::string& fields) {
+  auto all = inquiry::read_objects(*this, {&kind, ns, {}}, "", fields, options_.at);
+  return all ? *std::move(all) : std::vector<Object>();
 }
 
 std::vector<Object> Reader::list(const schema::KindInfo& kind, const std::string& ns,

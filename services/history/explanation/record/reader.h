@@ -31,6 +31,9 @@ class Reader : public inquiry::Source {
   Object get(const ObjectKey& key, Revision at = {});
   std::vector<Object> list(const schema::KindInfo& kind, const std::string& ns,
                            const std::string& labels, uint32_t limit, Revision at = {});
+  // Records no missing right, so it is only for objects that hide no change.
+  std::vector<Object> list_if_permitted(const schema::KindInfo& kind, const std::string& ns,
+                                        const std::string& fields = "");
   // Returns the revision at a time in Unix seconds; 0 if the history doesn't reach back that far.
   Revision revision_at(int64_t seconds);
   // Returns the newest versions of a name up to `to`, newest first.
