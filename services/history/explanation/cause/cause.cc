@@ -565,6 +565,7 @@ class Investigation {
   // `provable`: false if the error can have a reason outside the record too.
   bool suspect_creation(bool provable) {
     if (witness_ || !creation_ || problem_.aspect == kCertificate) return false;
+    if (creation_->author.empty()) return false;  // only the export begins there
     constexpr int64_t kFirstStart = 60 * kSecond;
     if (out_.since_ns > creation_->time_ns + kFirstStart) return false;  // it may have worked
     Change creation = *creation_;

@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "bus/actors.h"
+#include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/explanation/cause/call_evidence.h"
@@ -311,7 +312,12 @@ class RequestInquiry {
 
   void weigh_command(Suspect* one) {
     constexpr int64_t kRunSeconds = 30;
-    if (!reaches_path(one->change)) return;
+    // A command changes data, which refuses no connection. Errors that name it are of another
+    // fault.
+    const Hop* call = path_.last_call();
+    if (!reaches_path(one->change) ||
+        (call != nullptr && call->fails_with({calls::Failure::kRefused})))
+      return;
     bool at_once =
         rise_.earliest != 0 && one->change.time_ns / kSecond + kRunSeconds >= rise_.earliest;
     Suspect act = weigh_act(one->change, clues_in(leads_.errors), known_text(),

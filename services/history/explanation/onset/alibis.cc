@@ -108,6 +108,8 @@ std::optional<int64_t> Testimony::failed_before(const Suspect& suspect) const {
   bool patient = problem.aspect == kProbe && suspect.strength >= Strength::kDiffers;
   auto then = reader.diagnose(key, patient, before, change.time_ns);
   if (!then || then->missing != problem.finding.missing) return {};
+  // A route that lacked Pods for a moment had another fault than a wrong port.
+  if (then->consequence && !problem.finding.consequence) return {};
   constexpr Aspects kEnds = kCrash | kMemory;
   bool ends = (aspect_of(then->reason) & kEnds) != 0 && (problem.aspect & kEnds) != 0;
   if (then->reason != problem.finding.reason && !ends && !had_same_error(*this, before)) return {};

@@ -15,7 +15,8 @@
 namespace kubus::archive {
 namespace {
 
-constexpr int kLevel = 1;
+// A backup must be quick. A recording is passed on, and the higher level saves an eighth of it.
+constexpr int kLevel = 1, kLevelOfRecordings = 6;
 
 class Writer final : public FileWriter {
  public:
@@ -42,6 +43,7 @@ class Writer final : public FileWriter {
                              : jumps       ? kJumpFileFormat
                                            : kDenseFileFormat;
     const bool is_recording = h.with_attachments || !h.ns.empty();
+    if (is_recording) level_ = kLevelOfRecordings;
     append_raw(&body, is_recording ? kFileFormat : earlier);
     append_raw(&body, (h.with_secrets ? kWithSecrets : 0) | (h.redacted ? kRedacted : 0) |
                           (is_recording && h.old_changes ? kWithOldChanges : 0) |
@@ -96,7 +98,7 @@ class Writer final : public FileWriter {
     Buffer packed;
     if (type == BlockType::kEntries || !extra.empty()) {
       packed.resize(ZSTD_compressBound(body.size()));
-      size_t n = ZSTD_compress(packed.data(), packed.size(), body.data(), body.size(), kLevel);
+      size_t n = ZSTD_compress(packed.data(), packed.size(), body.data(), body.size(), level_);
       if (ZSTD_isError(n) != 0) return Error(Code::kInternal, "cannot compress " + path_);
       packed.resize(n);
       if (!extra.empty()) {
@@ -128,7 +130,7 @@ class Writer final : public FileWriter {
   }
 
   std::string path_, temporary_;
-  int fd_ = -1;
+  int fd_ = -1, level_ = kLevel;
   Sha256 digest_;
 };
 
