@@ -554,9 +554,41 @@ TEST_F(WhyCalls, CallsThatHaveRecoveredAreInThePastWhileTheirProblemIsOpen) {
     "subject":{{"apiVersion":"apps/v1","kind":"StatefulSet","name":"worker","uid":"{}"}}}}}})",
                                     start, uid)));
   EXPECT_THAT(ask(key("statefulsets", "worker")).summary, HasSubstr("keep failing")) << text_;
+  // A route to it reports them too, even when the latest metrics have no good calls any more.
+  create("ann", "pods",
+         R"({"spec":{"nodeName":"n1","containers":[{"name":"c","image":"worker"}]},
+      "metadata":{"name":"worker-0","labels":{"app":"api"},"ownerReferences":[{"controller":true,
+      "apiVersion":"apps/v1","kind":"StatefulSet","name":"worker","uid":")" +
+             uid + "\"}]}}");
+  const auto all = std::exchange(gauges_.measured_calls.figures, {});
+  work(20, 10);
+  EXPECT_EQ(ask().summary, "Calls from worker keep failing") << text_;
+  gauges_.measured_calls.figures.insert(gauges_.measured_calls.figures.begin(), all.begin(),
+                                        all.end());
   work(4, 0);
   EXPECT_EQ(ask(key("statefulsets", "worker")).summary, "Calls have failed") << text_;
   EXPECT_THAT(text_, HasSubstr("none is needed"));
+}
+
+TEST_F(WhyCalls, AnErrorAboutABackendBlamesNoAddressThatHasWorked) {
+  set_container("ann", "env", parse(R"([{"name":"HOST","value":"db"}])"));
+  run_pod("api-new");
+  remove("system:evictor", "pods", "api-old");
+  for (int step = 0; step < 40; ++step) {
+    const bool works = step < 25;
+    add_calls("replicaset/api", works ? answers_after(4) : calls::Tally{.abandoned = 10},
+              "api-new");
+    serve(2, {{"api-new", works ? 200 : 500}});
+  }
+  gauges_.new_lines = "error: the connection to \"db\" has timed out\n";
+  EXPECT_FALSE(ask().cause) << text_;
+}
+
+TEST_F(WhyRequests, AVisitorsAddressIsNoPeer) {
+  serve(20, {{"api-old", 500}});
+  gauges_.new_lines =
+      "error: no login for 192.0.2.10: can't connect to api:143: connection refused\n";
+  EXPECT_EQ(ask().fault, Fault::kNone) << text_;
 }
 
 TEST_F(WhyCalls, AMissingCertificateHidesNoFailingCalls) {

@@ -458,7 +458,8 @@ std::optional<Explanation> of_odd_traffic(Reader& reader, const Object& object,
                                                "Its requests fail", traffic.rise->start));
   const bool confirmed = traffic.oddity == Traffic::Oddity::kNone || out.root ||
                          out.fault != Fault::kNone || !out.path.empty() || !out.error.empty() ||
-                         (out.cause && traffic.oddity == Traffic::Oddity::kRefusals);
+                         ((out.cause || (out.guess && out.guess->change)) &&
+                          traffic.oddity == Traffic::Oddity::kRefusals);
   if (confirmed) return out;
   healthy->place = out.place;
   if (out.place && *out.place != out.subject)

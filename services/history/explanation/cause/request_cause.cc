@@ -92,6 +92,11 @@ class RequestInquiry {
  private:
   std::string name(const ObjectKey& key) const { return name_in(key, out_.subject.ns); }
 
+  bool is_refused() const {
+    const Hop* call = path_.last_call();
+    return call != nullptr && call->fails_with({calls::Failure::kRefused});
+  }
+
   // Each new lead can add tiers, whose logs are leads again.
   void find_place() {
     auto retrace = [&] {
@@ -292,9 +297,11 @@ class RequestInquiry {
       one->strength = Strength::kOpen;
       one->change.evidence = "It began with this restart, which has changed nothing on record.";
     }
-    // Users and databases are often called after the workload or its namespace.
+    // Users and databases are often called after the workload or its namespace. And each error
+    // about a backend has its address, which says nothing against an address that has worked.
     const std::string known =
-        fmt::format("{}\n{} {}", usual_, problem_.workload.ns(), problem_.workload.name());
+        fmt::format("{}\n{} {}", one->hints.contains(Hint::kWorkedAtFirst) ? known_text() : usual_,
+                    problem_.workload.ns(), problem_.workload.name());
     std::vector<inquiry::FieldChange>& fields = one->change.fields;
     for (auto field = fields.begin(); field != fields.end() && !one->change.cleared; ++field) {
       // A new Pod may print its settings, so only errors count against those.
@@ -314,10 +321,7 @@ class RequestInquiry {
     constexpr int64_t kRunSeconds = 30;
     // A command changes data, which refuses no connection. Errors that name it are of another
     // fault.
-    const Hop* call = path_.last_call();
-    if (!reaches_path(one->change) ||
-        (call != nullptr && call->fails_with({calls::Failure::kRefused})))
-      return;
+    if (!reaches_path(one->change) || is_refused()) return;
     bool at_once =
         rise_.earliest != 0 && one->change.time_ns / kSecond + kRunSeconds >= rise_.earliest;
     Suspect act = weigh_act(one->change, clues_in(leads_.errors), known_text(),
@@ -329,12 +333,15 @@ class RequestInquiry {
   // A backend that had its problem long before, while requests were good, isn't the reason.
   std::optional<diagnosis::Finding> failing_backend() {
     constexpr int64_t kNearSeconds = 90;
-    auto fits = [&](const std::optional<diagnosis::Finding>& found) {
+    auto is_other = [&](const std::optional<diagnosis::Finding>& found) {
       return found && found->subject != out_.subject &&
              found->subject != problem_.finding.subject &&
-             found->reason != diagnosis::Reason::kCallsFailing &&
-             found->start > rise_.earliest - kNearSeconds &&
-             found->start < rise_.latest + kNearSeconds;
+             found->reason != diagnosis::Reason::kCallsFailing;
+    };
+    // A backend that breaks matters more than a slowness that began earlier.
+    auto fits = [&](const std::optional<diagnosis::Finding>& found) {
+      return is_other(found) && found->start > rise_.earliest - kNearSeconds &&
+             (found->start < rise_.latest + kNearSeconds || is_slowness(rise_));
     };
     for (const auto& [service, depth] : path_.services) {
       const Hop* call = path_.last_call();
@@ -342,12 +349,16 @@ class RequestInquiry {
       auto found = reader_.diagnose(service, false);
       // However old the backend's problem is, the calls show that it matters now.
       if (found && call != nullptr && call->service == service && found->subject != out_.subject &&
-          call->fails_with({calls::Failure::kRefused}))
+          is_refused())
         return found;
       if (fits(found) || (found && depth == 0 && !path_.reaches_pods)) return found;
     }
     for (const Tier& tier : path_.tiers) {
       if (path_.place && !path_.calls.empty() && tier.workload != path_.place) continue;
+      if (is_refused() && tier.workload != path_.last_call()->caller) {
+        auto found = reader_.diagnose(tier.workload, false);
+        if (is_other(found) && !found->working_pod) return found;
+      }
       // New Pods that never became ready have got no requests.
       auto found = reader_.diagnose(tier.workload, true);
       auto served = [&](const SeenPod& one) {
@@ -382,8 +393,14 @@ class RequestInquiry {
     if (deepest_ == nullptr ||
         (path_.measured && call != nullptr && (call->service || call->caller == path_.place)))
       return "";
-    std::string inside = known_text();
-    for (const std::string& address : addresses_in(error_of(deepest_->workload))) {
+    const std::string inside = known_text(), error = error_of(deepest_->workload);
+    // Beside the name of a Service, another address is rather that of a visitor.
+    const std::set<std::string> hosts = possible_hosts_in(error);
+    for (const auto& [service, depth] : path_.services) {
+      if (hosts.contains(service.name) && !numbers_after(error, service.name + ":").empty())
+        return "";
+    }
+    for (const std::string& address : addresses_in(error)) {
       bool of_service = std::ranges::any_of(path_.services, [&](const auto& one) {
         return address.starts_with(one.first.name + "." + one.first.ns);
       });
@@ -400,6 +417,10 @@ class RequestInquiry {
     constexpr int64_t kMaxGapSeconds = 90;
     if (reader_.lacks_rights()) nobody_.hints.insert(Hint::kHiddenInputs);
     if (rise_.latest - rise_.earliest > kMaxGapSeconds) nobody_.hints.insert(Hint::kFewRequests);
+    auto is_coarse = [&](const requests::Figures& one) {
+      return one.start == rise_.start && one.seconds > kMaxGapSeconds / 2;
+    };
+    if (std::ranges::any_of(traffic_.figures, is_coarse)) nobody_.hints.insert(Hint::kByTheMinute);
     if (is_overloaded()) nobody_.hints.insert(Hint::kLoadRose);
     auto guards_access = [](const Suspect& one) {
       const schema::KindInfo& kind = *one.change.object.kind;

@@ -84,8 +84,8 @@ class Walk {
   std::set<ObjectKey> passed_;
 };
 
-// Returns the calls that have got worse at a workload, or at those behind a Service or a route.
-Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool incoming) {
+// Returns the object, and the workloads behind it if it is a Service or a route.
+std::set<ObjectKey> workloads_of(CallGraph& graph, const Object& object) {
   const std::string_view resource = object.kind().builtin_resource();
   std::set<ObjectKey> own{object.key()};
   if (resource == "services") own.merge(graph.workloads_behind(object.key()));
@@ -93,6 +93,13 @@ Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool 
     if (requests::is_route(resource) && one.target.kind->builtin_resource() == "services")
       own.merge(graph.workloads_behind(one.target));
   }
+  return own;
+}
+
+// Returns the calls of these that have got worse.
+Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool incoming) {
+  const std::string_view resource = object.kind().builtin_resource();
+  const std::set<ObjectKey> own = workloads_of(graph, object);
   auto is_own = [&](const ObjectKey& key) { return own.contains(key); };
   Hops out;
   for (const Hop& hop : graph.hops_in(std::string(object.ns()))) {
@@ -113,6 +120,19 @@ Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool 
   }
   std::ranges::stable_sort(out, std::greater<>(), [](const Hop* hop) { return hop->worse->bad(); });
   return out;
+}
+
+// After a long failure, the latest calls have no good ones to compare with. But the caller's
+// Problem has the start.
+std::optional<diagnosis::Finding> lasting_calls_behind(Reader& reader, CallGraph& graph,
+                                                       const Object& object) {
+  for (const ObjectKey& key : workloads_of(graph, object)) {
+    const auto found = key == object.key() ? std::nullopt : reader.diagnose(key, true);
+    if (found && found->reason == diagnosis::Reason::kCallsFailing)
+      return diagnosis::finding_of(
+          object, found->reason, fmt::format("Calls from {} keep failing", key.name), found->start);
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -173,7 +193,7 @@ std::optional<diagnosis::Finding> call_finding_of(Reader& reader, const Object& 
   const int64_t now = reader.now_ns() / kSecond;
   CallGraph graph(reader, now);
   const Hop* hop = failing_call_of(graph, object, now - kStillFailingSeconds, true);
-  if (hop == nullptr) return std::nullopt;
+  if (hop == nullptr) return lasting_calls_behind(reader, graph, object);
   const std::string impact =
       fmt::format("Calls from {} to {} fail", hop->caller.name, hop->peer.text());
   return diagnosis::finding_of(object, diagnosis::Reason::kCallsFailing, impact,

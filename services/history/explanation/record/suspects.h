@@ -58,6 +58,7 @@ enum class Hint : uint8_t {
   kUnrecordedInputs,  // the program has files or peers, whose faults old Pods may survive
   kHiddenInputs,      // the reader may not read all inputs
   kFewRequests,       // they date the onset only roughly
+  kByTheMinute,       // so do older metrics
   kSlowStart,         // a start that only takes long looks the same
   kLoadRose,
   kOutsideServer,  // its settings name one, and no error does
