@@ -10,7 +10,8 @@ url, clients = sys.argv[1], int(sys.argv[2]) if len(sys.argv) > 2 else 2
 request = urllib.request.Request(url, headers={"Host": sys.argv[3]} if len(sys.argv) > 3 else {})
 context = ssl._create_unverified_context()
 stop = threading.Event()
-good, bad, lock = 0, [], threading.Lock()
+good, lock = 0, threading.Lock()
+bad: list[str] = []
 
 
 def ask():

@@ -6,7 +6,7 @@
 venv=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-targets
 if [[ ${1:-} != inside ]]; then
   "$venv/bin/python" -c 'import opentelemetry.proto, standardwebhooks' 2>/dev/null ||
-    { python3 -m venv "$venv" && "$venv/bin/pip" install -q --disable-pip-version-check 'opentelemetry-proto==1.*' 'standardwebhooks==1.*'; } || exit 77
+    { python3 -m venv --clear "$venv" && "$venv/bin/pip" install -q --disable-pip-version-check 'opentelemetry-proto==1.*' 'standardwebhooks==1.*'; } || exit 77
   exec unshare --net "$0" inside
 fi
 source "$(dirname "$0")/lib.sh"

@@ -73,7 +73,7 @@ class Vote(BaseHTTPRequestHandler):
         choice = parse_qs(self.rfile.read(size).decode(errors="replace")).get("choice", [""])[0]
         if choice not in OPTIONS:
             return self.answer(400, "text/plain", f"choose one of {', '.join(OPTIONS)}\n")
-        cookies: SimpleCookie[str] = SimpleCookie(self.headers.get("Cookie"))
+        cookies = SimpleCookie(self.headers.get("Cookie"))
         cookie = cookies.get("voter")
         voter = cookie.value if cookie else str(uuid.uuid4())
         try:

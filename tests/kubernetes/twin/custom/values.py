@@ -99,7 +99,7 @@ class Values:
         return self.dice.random() < 0.5
 
     def integer(self, schema: Json) -> int:
-        least = math.ceil(schema.get("minimum", min(0, schema.get("maximum", 0))))
+        least = math.ceil(schema["minimum"] if "minimum" in schema else min(0, schema.get("maximum", 0)))
         most = int(min(schema.get("maximum", least + 9), least + 9))
         if self.fault():
             return self.dice.choice([least - 1, most + 1])
