@@ -30,7 +30,7 @@ func decodeCustom(kind api.Kind, data []byte) (api.Object, error) {
 		return nil, err
 	}
 	fields["apiVersion"], fields["kind"], fields["metadata"] = table.APIVersion, table.Kind, table.Metadata
-	object := &api.Unknown{TypeMeta: api.TypeMeta{APIVersion: table.APIVersion, Kind: table.Kind}, Metadata: table.Metadata}
+	object := &api.Unknown{APIVersion: table.APIVersion, Kind: table.Kind, Metadata: table.Metadata}
 	object.JSON, err = json.Marshal(fields)
 	return object, err
 }

@@ -16,8 +16,7 @@ func (e *Error) Error() string { return e.Message }
 
 // Reason returns the reason of the *Error in err's chain, or "".
 func Reason(err error) string {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Reason
 	}
 	return ""

@@ -21,9 +21,7 @@ func repeat(clients int, more func(number int) bool, work step) (int, float64, e
 	errs := make([]error, clients)
 	began := time.Now()
 	for i := range clients {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			var answer bytes.Buffer
 			for n := int(next.Add(1)) - 1; more(n) && !failed.Load(); n = int(next.Add(1)) - 1 {
 				if errs[i] = work(n, &answer); errs[i] != nil {
@@ -32,7 +30,7 @@ func repeat(clients int, more func(number int) bool, work step) (int, float64, e
 				}
 				done.Add(1)
 			}
-		}()
+		})
 	}
 	group.Wait()
 	return int(done.Load()), float64(done.Load()) / time.Since(began).Seconds(), errors.Join(errs...)

@@ -52,7 +52,7 @@ func run() error {
 		return fmt.Errorf("-watchers, -replicas, -definitions and -rate-time must be positive")
 	}
 	var members []*client
-	for _, address := range strings.Split(*server, ",") {
+	for address := range strings.SplitSeq(*server, ",") {
 		member, err := connect(address, *ca, *cert, *key)
 		if err != nil {
 			return err

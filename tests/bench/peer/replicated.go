@@ -16,14 +16,12 @@ func createOnMembers(members []*client, path string, clients int, duration time.
 	began := time.Now()
 	more := func(int) bool { return time.Since(began) < duration }
 	for i, member := range members {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			counts[i], _, errs[i] = repeat((clients+i)/len(members), more, func(n int, answer *bytes.Buffer) error {
 				name := fmt.Sprintf("many-%d-%d", i, n)
 				return member.expectValue(create(path, configMap(name, name)), name, answer)
 			})
-		}()
+		})
 	}
 	group.Wait()
 	total := 0

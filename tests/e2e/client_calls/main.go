@@ -55,7 +55,7 @@ func main() {
 	secret := must(cluster.Create(ctx, &api.Secret{Metadata: api.ObjectMeta{GenerateName: "go-"}, Data: map[string][]byte{"k": {0, 255}}}, none))
 	name := secret.Object.Meta().Name
 	expect("map[k:[0 255]]", must(kubus.Get[*api.Secret](ctx, cluster, kubus.Ref{Name: name})).Data)
-	for event, err := range cluster.Follow("*", kubus.FollowOptions{After: api.Ptr(secret.Revision - 1)}).Events(ctx) {
+	for event, err := range cluster.Follow("*", kubus.FollowOptions{After: new(secret.Revision - 1)}).Events(ctx) {
 		expect(name+" map[]", must(event, err).Object.Meta().Name, event.Object.(*api.Secret).Data)
 		break
 	}

@@ -106,5 +106,7 @@ func (v *IntOrString) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &v.Number)
 }
 
-// Ptr returns a pointer to a value, for optional fields.
-func Ptr[T any](value T) *T { return &value }
+// Ptr returns a pointer to a value, for optional fields. It is the same as new(value).
+//
+//go:fix inline
+func Ptr[T any](value T) *T { return new(value) }

@@ -88,7 +88,7 @@ func read(t flatbuffers.Table, v reflect.Value, form string) {
 	case reflect.Float64:
 		v.SetFloat(t.GetFloat64(t.Pos))
 	case reflect.String:
-		v.SetString(string(t.ByteVector(t.Pos)))
+		v.SetString(string(readBytes(t)))
 	case reflect.Slice, reflect.Map:
 		readVector(t, v, form)
 	case reflect.Struct:
@@ -113,10 +113,19 @@ func readField(t flatbuffers.Table, id int, v reflect.Value, form string) {
 	}
 }
 
+// readBytes returns the string or bytes at t.Pos. For a bad offset, ByteVector returns nil, which would be read as an empty value.
+func readBytes(t flatbuffers.Table) []byte {
+	data := t.ByteVector(t.Pos)
+	if data == nil {
+		panic("a string ends after the message")
+	}
+	return data
+}
+
 func readVector(t flatbuffers.Table, v reflect.Value, form string) {
 	item := v.Type().Elem()
 	if v.Kind() == reflect.Slice && item.Kind() == reflect.Uint8 {
-		v.SetBytes(bytes.Clone(t.ByteVector(t.Pos)))
+		v.SetBytes(bytes.Clone(readBytes(t)))
 		return
 	}
 	t.Pos = t.Indirect(t.Pos)
