@@ -169,7 +169,7 @@ export class Connection {
     const subject = `${this.prefix}.api.${this.actor}.${verb}.${token(operation.group)}.${token(operation.resource)}`;
     const end = performance.now() + timeoutMs;
     const wait = (ms: number) => this.nextReply(id, subject, Math.min(ms, end - performance.now()), signal);
-    for (let backoff = 50, repeat = true; ; ) {
+    for (let backoff = 50, repeat = true; ;) {
       if (this.ended) throw this.ended;
       signal?.throwIfAborted();
       if (performance.now() >= end)
@@ -195,15 +195,12 @@ export class Connection {
 
   /** Sends a question to the gateways once. Resolves to the first answer, or to undefined after `ms`. */
   async question(subject: string, body: string, ms: number): Promise<string | undefined> {
-    let wake: (text?: string) => void;
-    const answer = new Promise<string | undefined>((resolve) => {
-      wake = resolve;
-    });
+    const { promise: answer, resolve: wake } = Promise.withResolvers<string | undefined>();
     const replies = `reply.${this.actor}.${randomUUID()}`;
     // The server itself answers with an empty message if no gateway listens.
     const unsubscribe = this.subscribe(replies, (data) => data.length > 0 && wake(new TextDecoder().decode(data)));
-    const timer = setTimeout(() => wake(), Math.max(ms, 0));
-    const onEnd = () => this.ended && wake();
+    const timer = setTimeout(() => wake(undefined), Math.max(ms, 0));
+    const onEnd = () => this.ended && wake(undefined);
     this.listeners.add(onEnd);
     try {
       this.publish(`${this.prefix}.question.${this.actor}.${subject}`, Buffer.from(body), `${this.prefix}.${replies}`);

@@ -59,7 +59,7 @@ export interface Versions {
 
 export async function readVersions(ref: Ref, at: number | undefined, wanted: number, signal: AbortSignal) {
   const out: Versions = { items: [], more: true };
-  for (let until = at; out.more && out.items.length < wanted; ) {
+  for (let until = at; out.more && out.items.length < wanted;) {
     const params = { ...paramsOf(ref), until, limit: Math.min(wanted - out.items.length, 1000) };
     type Page = { items: HistoryEvent[]; next?: number };
     const page: Page | undefined = await getHistory<Page>('/versions', params, signal).catch(unlessMissing);
