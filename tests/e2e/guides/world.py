@@ -4,6 +4,7 @@ import os
 import shutil
 import ssl
 import subprocess
+import sys
 import tempfile
 import threading
 import tomllib
@@ -17,6 +18,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 WHEELS = ROOT / "build/guides/wheels"
 LIBRARY = Path("bus/clients/python")
+PYTHON = "python" + (ROOT / ".python-version").read_text().strip()
 
 
 class World(Lab):
@@ -27,10 +29,12 @@ class World(Lab):
         super().__init__(work, programs, 0, transcript)
         self.archive = archive
         self.named: dict[str, Machine] = {}
-        for folder in ("stick", "tools", "nas/offsite", "build"):
+        for folder in ("stick", "tools", "nas/offsite", "build", "python"):
             (work / folder).mkdir()
-        # A machine's own folders may cover the checkout.
+        # A machine's own folders may cover the checkout, and this Python.
         host("mount", "--bind", programs.parent, work / "build")
+        host("mount", "--bind", "-o", "ro", sys.base_prefix, work / "python")
+        (work / "tools" / PYTHON).symlink_to(work / "python/bin" / PYTHON)
         shutil.copytree(ROOT / "compose/examples", work / "examples", ignore=shutil.ignore_patterns("node_modules"))
         for tool in ("helm",) if archive else ("helm", "kubectl"):
             shutil.copy(shutil.which(tool) or tool, work / "tools")
@@ -137,7 +141,7 @@ class World(Lab):
 def download_wheels() -> None:
     project = tomllib.loads((ROOT / LIBRARY / "pyproject.toml").read_text())
     with tempfile.TemporaryDirectory() as venv:
-        host("/usr/bin/python3", "-m", "venv", venv)
+        host(sys.executable, "-m", "venv", venv)
         host(f"{venv}/bin/pip", "download", "-q", "-d", WHEELS, *project["build-system"]["requires"], *project["project"]["dependencies"])
 
 

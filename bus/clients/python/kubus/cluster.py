@@ -5,7 +5,7 @@ import os
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, overload
 
 from nats.aio.msg import Msg
 
@@ -19,7 +19,6 @@ from .history import Change, ask, named
 from .schema import Kind, Object, kind_named, kind_of
 from .store import Store
 
-T = TypeVar("T")
 FilePath = str | os.PathLike[str]
 # What made the program write, for `kubus why`: events or their revisions. The last four count.
 Cause = Event[Any] | int | Sequence[Event[Any] | int] | None
@@ -30,7 +29,7 @@ _CONNECT_WITHIN_S, _MAX_CAUSES, _MAX_ANSWERING = 10, 4, 64
 
 
 @dataclass(frozen=True)
-class Listing(Generic[T]):
+class Listing[T]:
     items: list[T]
     revision: int  # to follow with `after`
 
@@ -53,8 +52,8 @@ class Cluster:
     def follow(self, kind: str, *, namespace: str = "", name: str = "", position: FilePath | None = None,
                after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[Object]: ...
     @overload
-    def follow(self, kind: type[T], *, namespace: str = "", name: str = "", position: FilePath | None = None,
-               after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[T]: ...
+    def follow[T](self, kind: type[T], *, namespace: str = "", name: str = "", position: FilePath | None = None,
+                  after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[T]: ...
     def follow(self, kind: str | type, *, namespace: str = "", name: str = "", position: FilePath | None = None,
                after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[Any]:
         """Follows the objects of a kind: all, those of a namespace, or one. "*" follows all kinds, and lists none.
@@ -82,7 +81,7 @@ class Cluster:
     @overload
     async def get(self, kind: str, name: str, *, namespace: str = "") -> Object: ...
     @overload
-    async def get(self, kind: type[T], name: str, *, namespace: str = "") -> T: ...
+    async def get[T](self, kind: type[T], name: str, *, namespace: str = "") -> T: ...
     async def get(self, kind: str | type, name: str, *, namespace: str = "") -> Any:
         found = kind_named(kind)
         return await self._store.get(found, found.namespace(namespace), name)
@@ -90,7 +89,7 @@ class Cluster:
     @overload
     async def list(self, kind: str, *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[Object]: ...
     @overload
-    async def list(self, kind: type[T], *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[T]: ...
+    async def list[T](self, kind: type[T], *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[T]: ...
     async def list(self, kind: str | type, *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[Any]:
         """Lists one namespace or all, at one revision. `labels` and `fields` are selectors, such as "app=web"."""
         pages = [page async for page in self._store.pages(kind_named(kind), namespace=namespace, labelSelector=labels, fieldSelector=fields)]

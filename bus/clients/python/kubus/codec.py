@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from importlib import resources
 from typing import Any
 
-from flatbuffers import Builder, flexbuffers  # type: ignore
+from flatbuffers import Builder, flexbuffers
 
 from .errors import Error
 

@@ -7,7 +7,7 @@ from collections.abc import AsyncGenerator, AsyncIterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from time import monotonic
-from typing import Any, Generic, Literal, Self, TypeVar
+from typing import Any, Literal, Self
 
 from nats.aio.msg import Msg
 
@@ -19,8 +19,6 @@ from .position import PositionFile
 from .schema import Kind, kind_in
 from .store import Outcome, Store
 
-T = TypeVar("T")
-
 _MAX_WAITING, _MAX_WAITING_BYTES = 1000, 8 << 20
 _ASK_EVERY_S = 30
 _MIN_JUMP = 1_000_000  # revisions that a restore skips
@@ -28,7 +26,7 @@ _PRESENT = 2**64 - 1
 
 
 @dataclass(frozen=True)
-class Event(Generic[T]):
+class Event[T]:
     """A change (Added, Modified, Deleted), or a message of the feed:
 
     Listed: the object exists. Synced: all existing objects were listed.
@@ -91,7 +89,7 @@ class _Inbox:
         self.in_doubt = False
 
 
-class Feed(Generic[T]):
+class Feed[T]:
     """The events of one lane, each once and in order. It starts when the first is awaited."""
 
     def __init__(self, store: Store, kind: Kind, namespace: str, name: str, *, position: str | os.PathLike[str] | None,

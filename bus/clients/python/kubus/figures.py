@@ -4,7 +4,6 @@ import re
 from collections import deque
 from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass, fields
-from typing import TypeVar
 
 from nats.aio.msg import Msg
 
@@ -13,7 +12,6 @@ from .bus import Bus, Listener
 from .credentials import tokens
 from .errors import Error
 
-_Figures = TypeVar("_Figures")
 _MAX_QUEUED = 1000
 # The upper bounds of RequestRow.latencies. One more count follows, for slower requests.
 LATENCY_BOUNDS_MS = (1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000, 30000, 60000)
@@ -79,9 +77,9 @@ class CallFigures:
     rows: list[CallRow]
 
 
-async def figures_of(bus: Bus, topic: str, namespace: str, decode: Callable[[bytes], _Figures]) -> AsyncGenerator[_Figures, None]:
+async def figures_of[T](bus: Bus, topic: str, namespace: str, decode: Callable[[bytes], T]) -> AsyncGenerator[T, None]:
     """Follows a topic, which is the name of both the subject and the right."""
-    queue: deque[_Figures] = deque()
+    queue: deque[T] = deque()
     changed, denied = asyncio.Event(), False
 
     async def on_message(message: Msg) -> None:
