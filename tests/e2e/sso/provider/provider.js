@@ -7,6 +7,7 @@ import { createServer } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { CompactSign, importJWK } from 'jose';
 import Provider from 'oidc-provider';
+import { createMemoryAdapter } from 'oidc-provider/lib/adapters/memory_adapter.js';
 
 const folder = process.argv[2];
 const file = (name) => `${folder}/${name}`;
@@ -71,6 +72,9 @@ function makeClient(id) {
   };
 }
 
+// New keys need a new Provider, and logins must outlive it.
+const adapter = createMemoryAdapter();
+
 function makeProvider() {
   const day = 86400;
   const provider = new Provider(issuer, {
@@ -79,6 +83,7 @@ function makeProvider() {
       makeClient('other'),
       { ...makeClient('with@secret'), client_secret: 'open-secret', token_endpoint_auth_method: 'client_secret_post' },
     ],
+    adapter,
     jwks: { keys },
     cookies: { keys: ['only for tests'] },
     claims: {
