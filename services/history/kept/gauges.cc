@@ -61,15 +61,15 @@ std::vector<calls::Figures> sum_of_nodes(std::vector<calls::Figures> parts) {
 }
 
 // A line has the time, client, method, path, status, size, latency, Pod and rule.
-void count_test_request(const std::string& line, std::map<int64_t, requests::Figures>* steps) {
+void count_test_request(const std::string& line, int64_t us,
+                        std::map<int64_t, requests::Figures>* steps) {
   constexpr size_t kWords = 9;
   constexpr int kTimedOut = 504;
   const std::vector<std::string> words = split(line, ' ');
   if (words.size() < kWords || words[1] != requests::kTestClient) return;
-  const auto us = codec::parse_micro_time(words[0]);
   const auto status = parse_integer<int>(words[4]);
-  if (!us || !status) return;
-  const int64_t start = *us / 1'000'000 / requests::kIntervalSeconds * requests::kIntervalSeconds;
+  if (!status) return;
+  const int64_t start = us / 1'000'000 / requests::kIntervalSeconds * requests::kIntervalSeconds;
   const requests::Place place{.rule = words[8], .pod = words[7] == "-" ? "" : words[7]};
   // A test request leaves only at its timeout.
   (*steps)[start].rows[place].count(status == requests::kClientLeft ? kTimedOut : *status, 0);
@@ -147,12 +147,22 @@ std::vector<requests::Figures> Gauges::test_requests(const requests::RouteName& 
     options.tail_lines = kLines;
   }
   std::map<int64_t, requests::Figures> steps;
-  (void)ask_nodes(source_, std::bind_front(&Gauges::fetch, this), questions,
-                  [&](const std::string&, const std::string& text) {
-                    for (const std::string& line : split(text, '\n'))
-                      count_test_request(line, &steps);
-                    return true;
-                  });
+  // A node answers with one file at a time, and each edit of the route begins a new file.
+  for (int page = 0; page < kLines && !questions.options.empty(); ++page) {
+    NodeQuestions next{place, kAccessLog, {}};
+    auto count = [&](const std::string& node, const std::string& text) {
+      for (const std::string& line : split(text, '\n')) {
+        const auto us = codec::parse_micro_time(line.substr(0, line.find(' ')));
+        if (!us) continue;
+        count_test_request(line, *us, &steps);
+        next.options[node].command = questions.options.at(node).command;
+        next.options[node].since = *us * 1000;
+      }
+      return true;
+    };
+    (void)ask_nodes(source_, std::bind_front(&Gauges::fetch, this), questions, count);
+    questions = std::move(next);
+  }
   for (auto& [start, step] : steps)
     out.push_back({route, "", start, requests::kIntervalSeconds, std::move(step.rows)});
   return out;

@@ -653,7 +653,7 @@ class Investigation {
     constexpr int64_t kSoon = 300 * kSecond;
     for (Change change : own_changes_) {
       std::erase_if(change.fields, [&](const inquiry::FieldChange& field) {
-        return !has_phrase(field.path, "resources.limits") ||
+        return !field.path.contains("resources.limits") ||
                weight_of(*change.object.kind, field, problem_.aspect) == 0;
       });
       if (change.fields.empty() || change.type != Change::Type::kChanged ||

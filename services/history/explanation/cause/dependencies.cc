@@ -396,9 +396,8 @@ class Trail {
       if (change.fields.empty() && !gone) {
         if (change.type != Change::Type::kCreated || !peer.addressed) continue;
         change.evidence = "The error has the address of this new Service.";
-        // New Pods get it in this form, in a variable that a program can take for its own.
-        const bool is_variable =
-            !clues_.of_peer() && has_phrase(clues_.errors, "tcp://" + clues_.address);
+        // New Pods get it in a variable, which a program can take for its own.
+        const bool is_variable = !clues_.of_peer() && clues_.as_in_service_variable;
         out_.suspects.push_back({.change = std::move(change),
                                  .strength = is_variable ? Strength::kNamed : Strength::kPlausible,
                                  .hints = {Hint::kNewPodsFail}});

@@ -49,6 +49,7 @@ constexpr const char* kRuntimeWords[] = {
 constexpr const char* kClosingWords[] = {"exited with", "shutting down", "failed to boot"};
 constexpr const char* kSuccessWords[] = {"success"};
 constexpr const char* kRefusedWords[] = {"refused"};
+constexpr const char* kSchemeOfServiceVariables = "tcp://";
 constexpr const char* kCrowdedWords[] = {"too many clients", "too many connections",
     "connection slots", "max number of clients"};
 constexpr const char* kLookupWords[] = {"no such host", "lookup ", "name resolution"};
@@ -342,6 +343,7 @@ Clues clues_of(const Case& problem) {
   if (!all.empty()) {
     out.address = all.back();  // names sort after numbers, and say more
     out.port = port_after(said, out.address);
+    out.as_in_service_variable = has_phrase(said, kSchemeOfServiceVariables + out.address);
   }
   return out;
 }

@@ -38,6 +38,7 @@ struct Clues {
   Symptom symptom = Symptom::kOther;
   std::string address;  // of the peer, if the errors name one: an IP address or a domain name
   int port = 0;
+  bool as_in_service_variable = false;  // the address has the form of NAME_PORT
 
   bool of_peer() const {
     return symptom == Symptom::kUnreachable || symptom == Symptom::kRejected ||
