@@ -1,7 +1,8 @@
 # Compiler, linker and warnings for every target.
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are none, and a scan would defeat the compiler cache
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 # `kubus upgrade` puts libraries there that a machine may lack.
@@ -18,7 +19,7 @@ endif()
 
 set(KUBUS_SANITIZE "" CACHE STRING "sanitizers, as -fsanitize= takes them")
 if(KUBUS_SANITIZE)
-  # With sanitizers on, gcc 12 imagines empty strings in the reflection header of FlatBuffers.
+  # With sanitizers on, gcc imagines empty strings in the reflection header of FlatBuffers.
   add_compile_options(-fsanitize=${KUBUS_SANITIZE} -fno-sanitize-recover=all -Wno-stringop-overread)
   add_link_options(-fsanitize=${KUBUS_SANITIZE})
 endif()
