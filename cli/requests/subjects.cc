@@ -2,13 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/common/net/url/url.h"
+#include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
 #include "services/history/references/references.h"
 
@@ -91,6 +96,30 @@ auto parts_of(const std::string& url) {
   return out;
 }
 
+// Returns the revisions of the last day's edits and deletions of routes, newest first.
+auto last_route_changes(inquiry::Source& source, const std::string& ns, int64_t now_ns) {
+  constexpr int64_t kDayNs = 86'400 * std::nano::den;
+  constexpr size_t kMaxChanges = 32;
+  std::set<uint64_t, std::greater<>> out;
+  auto take = [&](const kit::EventView& event) {
+    const bool is_edit = event->type() == wire::EventType::Modified && inquiry::is_authored(event);
+    if (event->time() <= now_ns && (is_edit || event->type() == wire::EventType::Deleted))
+      out.insert(event.revision().value());
+    if (out.size() > kMaxChanges) out.erase(std::prev(out.end()));
+    return Status();
+  };
+  for (const std::string_view resource : requests::kRouteResources) {
+    const schema::KindInfo& kind = requests::route_kind(resource);
+    const bus::LaneId lane{kind.group, kind.resource, ns, "", ""};
+    const auto range = inquiry::history_range(source, lane);
+    if (!range) continue;
+    const auto start = inquiry::revision_of(source, {0, now_ns - kDayNs}, lane);
+    const Revision after = start ? std::max(*start, range->oldest) : range->oldest;
+    if (!inquiry::each_event(source, lane, {after, range->newest}, take)) break;
+  }
+  return out;
+}
+
 }  // namespace
 
 Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
@@ -122,13 +151,10 @@ Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
 std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const std::string& url,
                                                 const std::string& ns, int64_t now_ns) {
   const auto parts = parts_of(url);
-  const auto range = inquiry::history_range(source, {"networking.k8s.io", "ingresses", ns, "", ""});
-  if (!parts || !range) return std::nullopt;
-  for (const int64_t age : {60, 600, 3600, 86'400}) {
-    const auto then = inquiry::revision_of(source, {0, now_ns - age * std::nano::den});
-    const Revision at = then ? std::max(*then, range->oldest) : range->oldest;
-    if (auto route = route_for_url(source, url, ns, at)) return FormerRoute{*route, parts->host};
-    if (at == range->oldest) break;
+  if (!parts) return std::nullopt;
+  for (const uint64_t change : last_route_changes(source, ns, now_ns)) {
+    if (auto route = route_for_url(source, url, ns, Revision(change - 1)))
+      return FormerRoute{*route, parts->host};
   }
   return std::nullopt;
 }

@@ -14,7 +14,8 @@ struct FormerRoute {
   ObjectKey route;
   std::string host;
 };
-// Returns a route that had the URL's host a minute, ten minutes, an hour or a day ago.
+// Returns the last route that had the URL's host, if one of the last day's latest changes ended
+// that.
 std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const std::string& url,
                                                 const std::string& ns, int64_t now_ns);
 

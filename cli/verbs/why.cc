@@ -201,8 +201,11 @@ Status run(const Invocation& call) {
   if (!at) return at.error();
   if (lacks_kind) key = subject_for(**session, call, *at);
   if (auto former = !key && key.error().code == Code::kNotFound ? former_route(**session, call, *at)
-                                                                : std::nullopt)
-    return answer_one(**session, call, former->route, *at, former->host);
+                                                                : std::nullopt) {
+    // Scripts rely on the failure for a host that has no route.
+    if (Status answered = answer_one(**session, call, former->route, *at, former->host); answered)
+      return Error(Code::kNotFound, "no Ingress or HTTPRoute has the host " + former->host);
+  }
   if (!key) return key.error();
   return call.words.empty() ? answer_all(**session, call, *at)
                             : answer_one(**session, call, *key, *at);

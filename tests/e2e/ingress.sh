@@ -43,6 +43,12 @@ expect 308 ask http shop.example
 eventually 20 127.0.0.1 kubus get ingress shop
 [[ $(stat -c %a "$KUBUS_STATE"/ingress/*.pem | sort -u) == 600 ]] || { say "FAILED: others can read the keys"; exit 1; }
 
+say "why names the change that has removed a host, and fails as for any host without a route"
+ingress brief shop | kubus apply -f - >/dev/null
+kubus patch ingress brief --type json -p '[{"op":"replace","path":"/spec/rules/0/host","value":"breif.example"}]' >/dev/null
+refuse "It removed that host from the route" kubus why http://brief.example
+kubus delete ingress brief >/dev/null
+
 kubus create -n kube-system -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: kubus-ingress},
   spec: {type: LoadBalancer, loadBalancerClass: example.com/other, ports: [{port: 81}]}}'
 expect patched kubus patch -n kube-system service kubus-ingress --subresource status -p '{"status":{"loadBalancer":{"ingress":[{"ip":"203.0.113.10"}]}}}'

@@ -101,8 +101,11 @@ struct Explanation {
   std::optional<Change> cause;
   std::optional<Guess> guess;  // only without a cause
   Fault fault = Fault::kNone;  // only without a cause
-  std::string evidence;        // sentences: what shows the cause or fault, or why none is known
-  std::string full_volume;     // "persistentvolumeclaim/data", if that is the fault
+  // No change of the root, or else of the subject, lacks an alibi. Unlike kNoChange, this also
+  // holds if a caller's release is the guess.
+  bool is_unchanged = false;
+  std::string evidence;     // sentences: what shows the cause or fault, or why none is known
+  std::string full_volume;  // "persistentvolumeclaim/data", if that is the fault
   std::vector<std::string> checked;   // "configmap/api-config", "the placement on 3 nodes"
   std::optional<Change> last_change;  // of a healthy object, by a person or a program
   std::optional<Change> trigger;      // the later change with which `cause` took effect

@@ -354,8 +354,9 @@ Result<bool> Observer::has_other_cause(inquiry::Source& source, const Verdict& v
   if (!why && (why.error().code == Code::kUnavailable || why.error().code == Code::kTimeout))
     return why.error();
   if (!why || why->state != explanation::Explanation::State::kProblem) return false;
-  if (!why->cause && why->root && !facts_.subjects.contains(*why->root) &&
-      why->certainty == Certainty::kNoChange)
+  const bool is_unchanged =
+      why->certainty == Certainty::kNoChange || (why->guess && why->is_unchanged);
+  if (!why->cause && why->root && !facts_.subjects.contains(*why->root) && is_unchanged)
     return true;
   // The old image is on the nodes, so a revert also helps while a registry is down.
   if (!why->cause)

@@ -268,6 +268,7 @@ void follow_dependency(Reader& reader, const Repair& repair, size_t depth, Expla
   out->cause = out->trigger = out->reversal = std::nullopt;
   out->certainty = Certainty::kUnknown;
   out->guess.reset();
+  out->is_unchanged = false;
   out->fault = Fault::kNone;
   out->evidence = out->local_fault = out->full_volume = "";
   out->notes = out->measured = out->unchanged = {};

@@ -541,7 +541,7 @@ json::object to_json(const Explanation& e) {
   put(out, "where", printable(e.where));
   if (!e.path.empty()) out["path"] = texts_json(e.path);
   if (e.place) out["place"] = key_json(*e.place);
-  if (!e.cause) put(out, "localFault", e.local_fault);
+  if (!e.cause && !guesses_change(e)) put(out, "localFault", e.local_fault);
   if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
   if (!e.only_copies.empty()) out["onlyCopies"] = texts_json(e.only_copies);
   if (!e.standbys.empty()) out["standbys"] = texts_json(e.standbys);

@@ -115,6 +115,7 @@ void blame_preemptor(Reader& reader, const Case& problem, Explanation* out, Repa
   auto raise = raise_of(reader, rival, problem.workload.key(), preemption->revision);
   if (!raise || (out->cause && out->cause->revision == raise->revision)) {
     out->evidence = fmt::format("{} {}", fact, out->evidence);
+    if (out->guess) out->guess->evidence = fmt::format("{} {}", fact, out->guess->evidence);
     return;
   }
   bool adds_pods = !touching({*raise}, {"spec.replicas", "spec.parallelism"}).empty();

@@ -91,13 +91,15 @@ class Verdict {
   }
 
   // These suspects come from a symptom that only time links to the problem. The lives of its own
-  // Pods date a change better, and their alibis hold.
+  // Pods date a change better, and their alibis hold, except that a migration harms old Pods.
   void add_indirect(const std::vector<Suspect>& suspects) {
     for (Suspect one : suspects) {
       auto clears = [&](const Suspect& own) {
         return own.change.cleared && own.change.revision == one.change.revision;
       };
-      if (one.change.cleared || std::ranges::any_of(evidence_.suspects, clears)) continue;
+      if (one.change.cleared ||
+          (!one.change.migrates && std::ranges::any_of(evidence_.suspects, clears)))
+        continue;
       if (one.strength < Strength::kFits) one.strength = std::min(one.strength, Strength::kOpen);
       one.hints.erase(Hint::kNewPodsFail);
       one.proof = false;
@@ -148,8 +150,9 @@ class Verdict {
     // A caller's change doesn't make its backend's state less certain, unless it ranks first.
     const auto open = std::ranges::count_if(evidence_.suspects,
                                             [](const Suspect& one) { return !one.change.cleared; });
-    const bool all_cleared = ranked_[0].is_nobody() && std::cmp_equal(open, carried_);
-    out_.certainty = nobody.saw_all && all_cleared ? Certainty::kNoChange : Certainty::kUnknown;
+    out_.is_unchanged = nobody.saw_all && std::cmp_equal(open, carried_);
+    out_.certainty =
+        out_.is_unchanged && ranked_[0].is_nobody() ? Certainty::kNoChange : Certainty::kUnknown;
     out_.fault = nobody.fault;
     out_.full_volume = nobody.full_volume;
     out_.local_fault = nobody.local_fault;
