@@ -101,6 +101,23 @@ TEST_F(WhyCalls, AnErrorAboutABackendBlamesNoAddressThatHasWorked) {
   EXPECT_FALSE(ask().cause) << text_;
 }
 
+TEST_F(WhyCalls, TheWayBackFromANewCopyOfASecretLeadsToTheOldOne) {
+  create("ann", "secrets", R"({"metadata":{"name":"login-2"},"stringData":{"word":"wrong"}})");
+  json::value variables =
+      w_.get("replicasets", "default", "api").at("spec.template.spec.containers").at(0).at("env");
+  variables.at_pointer("/1/valueFrom/secretKeyRef/name") = "login-2";
+  const uint64_t release = set_container("ann", "env", variables);
+  run_pod("api-new");
+  remove("system:evictor", "pods", "api-old");
+  for (int step = 0; step < 10; ++step) {
+    add_calls("replicaset/api", {.answers = 10, .denied = 10}, "api-new");
+    serve(2, {{"api-new", 500}});
+  }
+  const Explanation answer = ask();
+  expect_cause(answer, release, Certainty::kInferred);
+  EXPECT_EQ(answer.others.size(), 0U) << text_;
+}
+
 TEST_F(WhyCalls, AMissingCertificateHidesNoFailingCalls) {
   change("ann", "ingresses", "shop",
          R"({"metadata":{"annotations":{"kubus.io/acme":"true"}},
@@ -138,6 +155,17 @@ TEST_F(WhyCalls, ABackendThatIsStuckKeepsTheCandidatesButNotTheCertaintyOfItsCal
   answer = why();
   ASSERT_EQ(answer.root, key("pods", "db-0")) << text_;
   EXPECT_EQ(std::ranges::count(answer.others, release, &Change::revision), 1) << text_;
+}
+
+TEST_F(WhyCalls, OnlyAnErrorLeadsOnBetweenProgramsThatNameEachOther) {
+  set_container("ann", "env", parse(R"([{"name":"HOST","value":"db"}])"));
+  crash("api-old");
+  create("ann", "pods", R"({"metadata":{"name":"db-1","labels":{"app":"db"}},"spec":{"nodeName":
+      "n2","containers":[{"name":"c","image":"db","env":[{"name":"USER","value":"api"}]}]}})");
+  crash("db-1");
+  EXPECT_FALSE(why("ann", key("pods", "db-1")).root) << text_;
+  crash("db-1", "dial tcp api:80: connection refused");
+  EXPECT_TRUE(why("ann", key("pods", "db-1")).root) << text_;
 }
 
 TEST_F(WhyCalls, TheLimitsOfThePlaceAreCauses) {

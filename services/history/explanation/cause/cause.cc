@@ -533,7 +533,8 @@ class Investigation {
     bool memory = problem_.aspect == kMemory;
     Suspect one{*creation};
     std::erase_if(one.change.fields, [&](const inquiry::FieldChange& field) {
-      return !field.path.ends_with(memory ? "limits.memory" : "].value");
+      if (memory) return !field.path.ends_with("limits.memory");
+      return !field.path.contains(".env[") || !field.path.ends_with("].value");
     });
     weigh(problem_, clues_, program_, &one);
     *creation = one.change;

@@ -85,7 +85,9 @@ class Trail {
       const Object& service = entry.second;
       json::object spec = object_in(json_of(service), "spec");
       auto is_host = [&](const std::string& word) { return is_host_of(service, spec, ns, word); };
-      if (std::ranges::none_of(words, is_host) || selection_of(service)(caller.finding.pod))
+      const auto selects = selection_of(service);
+      if (std::ranges::none_of(words, is_host) || selects(caller.finding.pod) ||
+          selects(problem_.finding.pod))
         continue;
       if (seen_.size() == kMaxPeers || !seen_.insert(service.key()).second) continue;
       bool external = object_in(spec, "selector").empty();
@@ -214,7 +216,7 @@ class Trail {
 
   void visit_peer(const Case& caller, const Peer& peer, size_t hops) {
     ObjectKey key = peer.service.key();
-    if (!peer.addressed && is_client(caller, key)) return;
+    if (!peer.addressed && (is_client(caller, key) || only_name_each_other(caller, key))) return;
     Strength link = link_to(peer, hops);
     if (decide(service_check(reader_, key, caller.workload.key(), period_), link)) return;
     suspect_redirections(peer);
@@ -268,6 +270,20 @@ class Trail {
       }
     }
     return false;
+  }
+
+  // Two programs that name each other have no known direction until a call or an error shows it.
+  bool only_name_each_other(const Case& caller, const ObjectKey& service) {
+    if (broke_ || clues_.of_peer() ||
+        std::ranges::count(graph_.hops_from(caller.workload.key()), service, &Hop::service) > 0)
+      return false;
+    auto leads_back = [&](const ObjectKey& key) {
+      return selection_of(reader_.get(key))(caller.finding.pod);
+    };
+    return std::ranges::any_of(graph_.workloads_behind(service), [&](const ObjectKey& key) {
+      const Object workload = reader_.get(key);
+      return workload && std::ranges::any_of(services_called_by(reader_, workload), leads_back);
+    });
   }
 
   // A backend stays ready when its certificate expires.

@@ -146,8 +146,7 @@ class Timing {
   }
 
   // Returns the first change that sets all of its fields again or, since the bad requests began,
-  // one
-  // of them.
+  // one of them.
   std::optional<Change> repair_of(const Change& change) {
     std::optional<Change> out;
     for (const Change& later : changes_after(reader_, {change.object}, change.revision)) {
@@ -218,6 +217,16 @@ class Timing {
     add_by_time(one, first, first_ready + (was_everywhere ? kPromptSeconds : kStartSeconds));
   }
 
+  // Tools such as Compose and Kustomize create a copy for each version of the settings. The suspect
+  // is then the change that names the copy, since the undo of its creation would break the Pods.
+  bool is_named_later(const Change& creation, const Tier& tier) {
+    const boost::json::value name(creation.object.name);
+    return std::ranges::any_of(changes_of(reader_, tier.workload), [&](const Change& later) {
+      return later.type == Change::Type::kChanged && later.revision > creation.revision &&
+             std::ranges::count(later.fields, name, &inquiry::FieldChange::after) > 0;
+    });
+  }
+
   void add_inputs_of(const Tier& tier) {
     for (const Change& change : changes_of_input(tier.workload)) {
       if (change.type == Change::Type::kCreated && is_newcomer(tier.workload)) {
@@ -246,6 +255,7 @@ class Timing {
                  std::ranges::count(reference.keys, last_name_of(field.path)) == 0;
         });
         if (change.fields.empty() && change.type == Change::Type::kChanged) continue;
+        if (change.type == Change::Type::kCreated && is_named_later(change, tier)) continue;
         add_by_pods(change, tier, true);
         if (mounted) add_at_once(change);
       }
