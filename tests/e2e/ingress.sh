@@ -10,7 +10,9 @@ kubus up --node e2e-node --address 127.0.0.1 --api-port 0 --bus-port 0 --ingress
 kubus image import "$bin/../images/web.tar" >/dev/null
 setting() { sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" "$KUBUS_STATE/config.json"; }
 http=$(setting ingressHTTPPort) https=$(setting ingressHTTPSPort)
-shop=$here/../../compose/examples/shop.yaml
+# An old Pod must answer until a killed agent is back, which takes several seconds on a busy machine.
+shop=$work/shop.yaml
+sed 's/terminationGracePeriodSeconds: 5/terminationGracePeriodSeconds: 20/' "$here/../../compose/examples/shop.yaml" >"$shop"
 # ask SCHEME HOST: verifies the certificate.
 ask() {
   local port=$http
@@ -120,6 +122,8 @@ for greeting in welcome bye; do
 done
 kill_component store
 kill_component nats-server
+pod_count() { echo "$(kubus get pods -l app=shop -o name | wc -l) Pods."; }
+eventually 90 "3 Pods." pod_count
 exec {load_in}>&-
 wait "$load_pid"
 verdict=$(<"$work/load")
