@@ -424,6 +424,19 @@ TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
   EXPECT_THAT(text_, HasSubstr("The load rose from 5.0 to 50.0"));
 }
 
+TEST_F(WhyRequests, AMachineThatHasReturnedExplainsTheFailuresOfItsAbsence) {
+  change("bob", "configmaps", "settings", R"({"data":{"PORT":"81"}})");
+  ASSERT_TRUE(w_.create("problems", "default", R"({"metadata":{"name":"replicaset.api"},"spec":{
+    "reason":"NodeLost","subject":{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"api"}}})"));
+  run_pod("api-new");
+  serve(40, {{"api-new", 503}});
+  remove("system:evictor", "problems", "replicaset.api");
+  EXPECT_EQ(ask().fault, Fault::kMachine) << text_;
+  EXPECT_THAT(text_, HasSubstr("A Pod of replicaset/api was on a lost node from"));
+  serve(70, {{"api-new", 503}});
+  EXPECT_EQ(ask().fault, Fault::kNone) << text_;
+}
+
 TEST_F(WhyRequests, AVisitorsAddressIsNoPeer) {
   serve(20, {{"api-old", 500}});
   gauges_.new_lines =

@@ -13,9 +13,9 @@
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/diagnosis/diagnose.h"
-#include "services/history/explanation/answer/outages.h"
 #include "services/history/explanation/cause/cause.h"
 #include "services/history/explanation/obstacles/acme.h"
+#include "services/history/explanation/record/outages.h"
 #include "services/history/inquiry/people.h"
 
 namespace kubus::explanation {

@@ -18,6 +18,7 @@
 #include "services/history/explanation/record/changes.h"
 #include "services/history/explanation/record/clues.h"
 #include "services/history/explanation/record/new_output.h"
+#include "services/history/explanation/record/outages.h"
 #include "services/history/explanation/record/scene.h"
 #include "services/history/inquiry/people.h"
 
@@ -83,6 +84,7 @@ class RequestInquiry {
     if (evidence_.root && !path_.measured) return {.root = evidence_.root};
     evidence_.is_over = seems_over_ || (!rise_.lasts && rise_.after.total() > 0);
     if (best >= Strength::kSeparates || !report_volume()) describe_no_change(best);
+    if (nobody_.fault == Fault::kNone) report_lost_node();
     find_doubts();
     for (Suspect& one : suspects_) describe_repair(&one);
     if (subject_ && traffic_.oddity == Traffic::Oddity::kNone) suspect_gap();
@@ -451,6 +453,26 @@ class RequestInquiry {
     nobody_.full_volume = name(claim);
     if (reported && !clues.over_quota) blame_pool(reader_, claim, out_.subject.ns, &nobody_);
     return true;
+  }
+
+  // The failures outlast the loss of a machine, until its Pods have started again.
+  void report_lost_node() {
+    constexpr int64_t kMarginNs = 60 * kSecond;
+    const int64_t start_ns = rise_.start * kSecond, now_ns = reader_.now_ns();
+    for (const Tier& tier : path_.tiers) {
+      for (const Outage& one : outages_of(reader_, tier.workload)) {
+        if (one.reason != name_of(diagnosis::Reason::kNodeLost) || start_ns > one.end_ns ||
+            start_ns + kMarginNs < one.start_ns ||
+            (one.end_ns + kMarginNs < now_ns && !evidence_.is_over))
+          continue;
+        nobody_.fault = Fault::kMachine;
+        nobody_.evidence = fmt::format(
+            "A Pod of {} was on a lost node from {} to {}.", name(tier.workload),
+            inquiry::short_time(one.start_ns, now_ns), inquiry::short_time(one.end_ns, now_ns));
+        nobody_.by_hand = "none is needed if requests are answered well within a minute";
+        return;
+      }
+    }
   }
 
   void suspect_gap() {

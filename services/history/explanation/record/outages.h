@@ -5,6 +5,9 @@
 
 namespace kubus::explanation {
 
+// Returns those of the last hour, newest first.
+std::vector<Outage> outages_of(Reader& reader, const ObjectKey& subject);
+
 // Sets out->outages if the subject has had other Problems in the last hour than the present one.
 void add_outages(Reader& reader, Explanation* out);
 

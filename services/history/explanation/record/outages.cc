@@ -1,4 +1,4 @@
-#include "services/history/explanation/answer/outages.h"
+#include "services/history/explanation/record/outages.h"
 
 #include <fmt/format.h>
 
@@ -8,13 +8,14 @@
 
 namespace kubus::explanation {
 
-void add_outages(Reader& reader, Explanation* out) {
+std::vector<Outage> outages_of(Reader& reader, const ObjectKey& subject) {
   constexpr uint32_t kMaxProblemVersions = 200;
   constexpr int64_t kRecent = 3600 * kSecond;
   std::vector<Outage> outages;
   int64_t end_ns = 0;
+  Reader quiet(reader, reader.options());  // nothing is claimed without the right
   for (const kit::EventView& event :
-       reader.versions(diagnosis::problem_key(out->subject), kMaxProblemVersions, true)) {
+       quiet.versions(diagnosis::problem_key(subject), kMaxProblemVersions, true)) {
     if (event->time() < reader.now_ns() - kRecent) break;
     if (event->type() == wire::EventType::Deleted) end_ns = event->time();
     if (event->type() != wire::EventType::Added) continue;
@@ -22,7 +23,11 @@ void add_outages(Reader& reader, Explanation* out) {
     outages.push_back(
         {event->time(), end_ns, problem ? problem->field("spec.reason").value_or("") : ""});
   }
-  reader.take_missing_rights();  // nothing is claimed without them
+  return outages;
+}
+
+void add_outages(Reader& reader, Explanation* out) {
+  std::vector<Outage> outages = outages_of(reader, out->subject);
   if (outages.size() > 1 || out->state == Explanation::State::kHealthy)
     out->outages = std::move(outages);
 }
