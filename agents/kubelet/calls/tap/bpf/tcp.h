@@ -175,11 +175,12 @@ static __always_inline void on_tcp(struct __sk_buff* skb, struct packet* p) {
     if (!opens) return;
     has_low_client_ports = true;
   }
-  struct connection* c = bpf_map_lookup_elem(&kubus_flows, &p->key);
-  if (!c && !opens && !is_earlier_call(skb, p)) return;
   p->now = bpf_ktime_get_ns() / 1000;
+  struct connection* c = bpf_map_lookup_elem(&kubus_flows, &p->key);
   if (opens) return on_syn(p, c);
+  // With a second test of `c`, the verifier of Linux 6.1 follows a path on which they disagree.
   if (!c) {
+    if (!is_earlier_call(skb, p)) return;
     c = (struct connection*)add_flow(p);
     if (!c) return;
     c->phase = OPEN;
