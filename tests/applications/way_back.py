@@ -7,13 +7,14 @@ from .commands import BIN
 from .installation import Installation
 
 # The commands that a way back can have. Any other advice needs a person's judgement.
-COMMAND = re.compile(r"helm rollback \S+ \d+|kubus (?:rollout restart|delete) [a-z]+/[a-z0-9.-]*[a-z0-9]")
+COMMAND = re.compile(r"helm rollback \S+ \d+|kubus undo \d+(?=[,.])|kubus (?:rollout restart|delete) [a-z]+/[a-z0-9.-]*[a-z0-9]")
 
 
 def commands_in(answer: dict[str, Any]) -> list[list[str]]:
     way = answer.get("bestGuess", answer)["wayBack"]
-    undo = [["kubus", "undo", str(way["undo"]), "--yes"]] if "undo" in way else []
-    return undo + [command.split() for command in COMMAND.findall(way.get("then" if undo else "advice", ""))]
+    text = f"kubus undo {way['undo']}, {way.get('then', '')}" if "undo" in way else way.get("advice", "")
+    commands = [command.split() for command in COMMAND.findall(text)]
+    return [[*command, "--yes"] if command[1] == "undo" else command for command in commands]
 
 
 def take(installation: Installation, commands: list[list[str]]) -> None:

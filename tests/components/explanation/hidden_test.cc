@@ -68,6 +68,23 @@ TEST_F(Why, ListsADeletedJobWithoutAnUndo) {
   EXPECT_THAT(text_, Not(HasSubstr("kubus undo")));
 }
 
+TEST_F(Why, NamesTheLaterChangeThatMustBeUndoneFirst) {
+  run_pod("old");
+  const uint64_t mistake =
+      change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0","IDLE":"2"}})");
+  restart("ann");
+  add_pod("new", "n1");
+  crash("new", "bad port 80B0");
+  const uint64_t later = change("bob", "configmaps", "settings", R"({"data":{"IDLE":"3"}})");
+  const Explanation answer = why();
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, mistake) << text_;
+  EXPECT_THAT(answer.way_back.advice,
+              HasSubstr(fmt::format("kubus undo {}, then kubus undo {}", later, mistake)));
+  undo("ann", later);
+  undo("ann", mistake);
+  EXPECT_EQ(w_.get("configmaps", "default", "settings").text("data.PORT"), "8080");
+}
+
 TEST_F(Why, BlamesTheImportThatReplacedAnImage) {
   auto digest = [](char digit) { return "sha256:" + std::string(64, digit); };
   std::string name = "api";

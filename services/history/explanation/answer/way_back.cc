@@ -6,6 +6,7 @@
 
 #include "bus/actors.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/phrases.h"
@@ -334,9 +335,33 @@ std::string joined(const std::string& first, std::string_view between, const std
 
 struct Trial {
   bool passed = false;
-  std::string remark;        // why not, or what else the undo does
-  bool alternative = false;  // the remark names another way back
+  std::string remark;                   // why not, or what else the undo does
+  bool alternative = false;             // the remark names another way back
+  std::optional<Change> obstacle = {};  // of the only later command that is in the way
 };
+
+std::optional<Change> only_obstacle_of(Reader& reader, const inquiry::UndoPlan& plan) {
+  std::optional<Change> out;
+  for (const UndoStep& step : plan.steps) {
+    auto conflicts = [&](const inquiry::FieldChange& field) {
+      return std::ranges::any_of(step.conflicts, [&](const std::string& path) {
+        return field_path::within(field.path, path);
+      });
+    };
+    if (step.conflicts.empty()) continue;
+    bool is_explained = false;
+    for (const Change& later : changes_of(reader, step.key)) {
+      if (later.revision <= plan.request.back().revision().value() ||
+          std::ranges::none_of(later.fields, conflicts))
+        continue;
+      if (out && !belong_together(reader, *out, later)) return std::nullopt;
+      out = later;
+      is_explained = true;
+    }
+    if (!is_explained) return std::nullopt;
+  }
+  return out;
+}
 
 // Returns a sentence about the objects that the undo deletes; "" if there are none.
 std::string deletions_by(const inquiry::UndoPlan& plan, const ObjectKey& target) {
@@ -387,7 +412,9 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   if (!checked && !on_file) {
     Code code = checked.error().code;
     if (code == Code::kTimeout || code == Code::kUnavailable) reader.fail(checked.error());
-    if (code == Code::kConflict) return {false, "later changes prevent an undo"};
+    if (code == Code::kConflict)
+      return {.remark = "later changes prevent an undo",
+              .obstacle = plan ? only_obstacle_of(reader, *plan) : std::nullopt};
     return {false, fmt::format("no undo: {}", checked.error().message)};
   }
   auto step = std::ranges::find(plan->steps, target, &UndoStep::key);
@@ -426,6 +453,51 @@ void find_ways_of_candidates(Reader& reader, Explanation* out) {
   std::string& advice = out->way_back.advice;
   if (advice.starts_with(kNoWayKnown) && std::ranges::any_of(out->others, &Change::undo))
     advice = advice.substr(kNoWayKnown.size()) + " before you undo a candidate";
+}
+
+void offer_undo(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
+  WayBack& way = out->way_back;
+  bool removes = repair.undo == Repair::Undo::kRemoves;
+  const Change* undone = &*out->cause;
+  // Deleting only a claim would leave its Pod waiting.
+  ObjectKey whole = out->root || problem == nullptr ? out->subject : problem->workload.key();
+  Trial trial = try_undo(reader, *undone, removes ? whole : undone->object);
+  if (!trial.passed && repair.trigger_heals) {
+    Trial second = try_undo(reader, *out->trigger, out->trigger->object);
+    if (second.passed) {
+      undone = &*out->trigger;
+      std::string remark =
+          joined(fmt::format("It reverts {}'s change.", bus::shown_name(undone->author)), " ",
+                 second.remark);
+      if (trial.alternative) remark += fmt::format(" Or {}.", trial.remark);
+      trial = {true, remark};
+    }
+  }
+  const std::optional<Change>& later = trial.obstacle;
+  const std::string then =
+      repair.then.empty() && problem ? follow_up(*problem, repair, *undone) : repair.then;
+  if (later && !removes && !later->by_undo && try_undo(reader, *later, later->object).passed) {
+    way.advice = fmt::format(
+        "{}. The first reverts {}'s later change, which is in the way.",
+        joined(fmt::format("kubus undo {}, then kubus undo {}", later->revision, undone->revision),
+               ", then ", then),
+        bus::shown_name(later->author));
+    if (!repair.by_hand.empty()) way.advice += fmt::format(" Or {}.", repair.by_hand);
+    return;
+  }
+  if (!trial.passed) {
+    if (!removes) way.advice = joined(way.advice, trial.alternative ? "; or " : "; ", trial.remark);
+    return;
+  }
+  way.undo = undone->revision;
+  if (removes) {
+    if (way.advice.starts_with(kNoWayKnown)) way.advice.erase(0, kNoWayKnown.size());
+    way.advice = joined(trial.remark, " ", fmt::format("Or {}.", way.advice));
+    return;
+  }
+  way.then = then;
+  way.advice =
+      joined(trial.remark, " ", problem && way.then.empty() ? after_undo(*problem, repair) : "");
 }
 
 }  // namespace
@@ -467,35 +539,7 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
     way.advice = rollback;
     return;
   }
-  bool removes = repair.undo == Repair::Undo::kRemoves;
-  const Change* undone = &*out->cause;
-  // Deleting only a claim would leave its Pod waiting.
-  ObjectKey whole = out->root || problem == nullptr ? out->subject : problem->workload.key();
-  Trial trial = try_undo(reader, *undone, removes ? whole : undone->object);
-  if (!trial.passed && repair.trigger_heals) {
-    Trial second = try_undo(reader, *out->trigger, out->trigger->object);
-    if (second.passed) {
-      undone = &*out->trigger;
-      std::string remark =
-          joined(fmt::format("It reverts {}'s change.", bus::shown_name(undone->author)), " ",
-                 second.remark);
-      if (trial.alternative) remark += fmt::format(" Or {}.", trial.remark);
-      trial = {true, remark};
-    }
-  }
-  if (!trial.passed) {
-    if (!removes) way.advice = joined(way.advice, trial.alternative ? "; or " : "; ", trial.remark);
-    return;
-  }
-  way.undo = undone->revision;
-  if (removes) {
-    if (way.advice.starts_with(kNoWayKnown)) way.advice.erase(0, kNoWayKnown.size());
-    way.advice = joined(trial.remark, " ", fmt::format("Or {}.", way.advice));
-    return;
-  }
-  way.then = repair.then.empty() && problem ? follow_up(*problem, repair, *undone) : repair.then;
-  way.advice =
-      joined(trial.remark, " ", problem && way.then.empty() ? after_undo(*problem, repair) : "");
+  offer_undo(reader, problem, repair, out);
 }
 
 }  // namespace kubus::explanation
