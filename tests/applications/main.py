@@ -17,6 +17,7 @@ from .live_site import open_site
 from .mistakes import mistakes_in
 from .series import Options, Series
 from .settings import read_files
+from .truth import INCIDENTS
 
 
 def check(cluster: Cluster, application: Application) -> None:
@@ -57,7 +58,7 @@ def parse_arguments(names: list[str]) -> argparse.Namespace:
     parser.add_argument("applications", nargs="*", metavar="APPLICATION", help=f"by default all: {', '.join(names)}")
     parser.add_argument("--output", type=Path, default=BUILD / "incidents", help="folder of the incidents; a run continues what it has")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--incidents", type=int, default=25, help="number of incidents for each application (default: 25)")
+    parser.add_argument("--incidents", type=int, default=INCIDENTS, help=f"number of incidents for each application (default: {INCIDENTS})")
     parser.add_argument("--side-by-side", type=int, default=6, help="number of applications in one cluster (default: 6)")
     parser.add_argument("--calm", type=float, default=40, help="seconds without a change or a failed visit before each incident (default: 40)")
     parser.add_argument("--way-back", action="store_true", help="after a mistake, first try whether the offered way back repairs the site")

@@ -5,6 +5,9 @@ import shutil
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+# For each application, by default.
+INCIDENTS = 25
+
 
 @dataclass
 class Truth:
@@ -71,7 +74,7 @@ class Results:
         """Replaces the application's recordings that CI scores. They need neither the live answers nor the stalled rollouts."""
         target = recordings / self.folder.name
         recorded = [folder for folder, truth in self.incidents().items() if truth.harm == "visitor"]
-        if len(recorded) < len(list(target.glob("*/recording.kubus"))):
+        if len(recorded) < min(INCIDENTS, len(list(target.glob("*/recording.kubus")))):
             print(f"{target} is unchanged: it has more recordings than the {len(recorded)} of this run.")
             return
         shutil.rmtree(target, ignore_errors=True)
