@@ -232,6 +232,22 @@ TEST_F(WhyCalls, OldPodsThatFailAfterANewOneUsedTheirDatabaseShowAMigration) {
   EXPECT_THAT(text_, HasSubstr("no snapshot precedes the release"));
 }
 
+TEST_F(WhyCalls, AMigrationWithoutASnapshotOfItsOwnGetsAnEarlierOne) {
+  add_snapshot("");
+  remove("system:evictor", "pods", "db-0");
+  create("ann", "pods", R"({"metadata":{"name":"db-0","labels":{"app":"db"}},"spec":{
+      "nodeName":"n1","volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}],
+      "containers":[{"name":"c","image":"db","volumeMounts":[{"name":"v","mountPath":"/v"}]}]}})");
+  call(200, 200, answers_after(4));
+  set_container("ann", "image", "api:2");
+  add_calls("replicaset/api", answers_after(4), "api-new");
+  call(30, 500, answers_after(4, 10));
+  EXPECT_THAT(ask().way_back.advice, HasSubstr("kubus volume revert data --to s -n default"));
+  set_container("ann", "image", "api:1");
+  call(30, 500, answers_after(4, 10));
+  EXPECT_THAT(ask().way_back.advice, testing::StartsWith("ann has reverted it. That leaves"));
+}
+
 TEST_F(WhyCalls, AnOldPodThatCrashesAfterAMigrationIsNoAlibi) {
   const uint64_t release = set_container("ann", "image", "api:2");
   add_calls("replicaset/api", answers_after(4), "api-new");

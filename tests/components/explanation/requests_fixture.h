@@ -64,6 +64,30 @@ class WhyRequests : public Why {
     return answer ? *answer : Explanation();
   }
 
+  static void must(const Got& got) { EXPECT_TRUE(got) << got.message(); }
+  // Creates the claim "data" and its snapshot "s", for the command with that mark.
+  void add_snapshot(const char* command) {
+    must(w_.create("persistentvolumeclaims", "default", R"({"metadata":{"name":"data","annotations":
+      {"pv.kubernetes.io/bind-completed":"yes"}},"spec":{"volumeName":"v",
+      "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}})"));
+    must(w_.create("persistentvolumes", "", R"({"metadata":{"name":"v",
+      "labels":{"kubernetes.io/hostname":"n1"},
+      "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local"}},
+      "spec":{"capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
+      "local":{"path":"/pool/volumes/v"},"claimRef":{"namespace":"default","name":"data"},
+      "nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[
+        {"key":"kubernetes.io/hostname","operator":"Exists"}]}]}}}})"));
+    must(w_.create("localsnapshots", "default",
+                   fmt::format(R"({{"metadata":{{"name":"s",
+      "annotations":{{"kubus.io/snapshot-for":"{}"}}}},"spec":{{"claim":"data"}}}})",
+                               command)));
+    must(w_.patch("localsnapshots", "default", "s",
+                  fmt::format(R"({{"status":{{"phase":"Ready",
+      "time":"{}","volumes":[{{"claim":"data","name":"v"}}]}}}})",
+                              now()),
+                  "status", "kubelet:n1"));
+  }
+
   UserSource source_{w_, "ann"};
   ScriptedGauges gauges_{source_, nullptr};
 };

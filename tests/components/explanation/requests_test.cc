@@ -273,21 +273,7 @@ TEST_F(WhyMigration, ThePodThatARevertStartsDoesNotHideTheRelease) {
 class WhyRevertedData : public WhyMigration {
  protected:
   WhyRevertedData() {
-    must(w_.create("persistentvolumeclaims", "default", R"({"metadata":{"name":"data","annotations":
-      {"pv.kubernetes.io/bind-completed":"yes"}},"spec":{"volumeName":"v",
-      "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}})"));
-    must(w_.create("persistentvolumes", "", R"({"metadata":{"name":"v",
-      "labels":{"kubernetes.io/hostname":"n1"},
-      "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local"}},
-      "spec":{"capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
-      "local":{"path":"/pool/volumes/v"},"claimRef":{"namespace":"default","name":"data"},
-      "nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[
-        {"key":"kubernetes.io/hostname","operator":"Exists"}]}]}}}})"));
-    must(w_.create("localsnapshots", "default", R"({"metadata":{"name":"s",
-      "annotations":{"kubus.io/snapshot-for":"slow-up"}},"spec":{"claim":"data"}})"));
-    must(w_.patch("localsnapshots", "default", "s",
-                  R"({"status":{"phase":"Ready","volumes":[{"claim":"data","name":"v"}]}})",
-                  "status", "kubelet:n1"));
+    add_snapshot("slow-up");
     undo("bob", release_);
     create("carl", "volumereverts", R"({"metadata":{"name":"r"},"spec":{"snapshot":"s"}})");
     enter("Stopped", "controllers");
@@ -296,7 +282,6 @@ class WhyRevertedData : public WhyMigration {
     serve(6, {{"api-again", 500}});
     gauges_.new_lines = "FATAL: the database system is starting up\n";
   }
-  static void must(const Got& got) { EXPECT_TRUE(got) << got.message(); }
   void enter(const std::string& phase, const char* actor) {
     must(w_.patch("volumereverts", "default", "r", R"({"status":{"phase":")" + phase + "\"}}",
                   "status", actor));

@@ -10,6 +10,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/history/explanation/onset/timing.h"
+#include "services/history/explanation/record/clues.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/releases/listing.h"
@@ -17,9 +18,6 @@
 
 namespace kubus::explanation {
 namespace {
-
-constexpr const char* kNoSnapshotAdvice =
-    "It leaves the data as they are. As far as you can see, no snapshot precedes the release.";
 
 // What has become of a release, and of the data that its Job has changed.
 struct Aftermath {
@@ -34,8 +32,8 @@ struct Aftermath {
 std::optional<Change> undo_in_force(Reader& reader, const std::string& ns, uint64_t release) {
   inquiry::Notes notes;
   const auto found = releases::list_releases(reader, {.ns = ns, .revision = release}, &notes);
-  if (!found || outcome_of(found->items.front()) != releases::Outcome::kUndone) return std::nullopt;
-  const uint64_t undo = found->items.front().undone_at;
+  const uint64_t undo = found ? found->items.front().undone_at : 0;
+  if (undo == 0) return std::nullopt;
   if (reader.options().at && reader.options().at.value() < undo) return std::nullopt;
   const auto events = reader.events({undo});
   if (events.empty()) return std::nullopt;
@@ -78,6 +76,29 @@ std::string data_advice(const Aftermath& state) {
     return fmt::format("release {} was undone with its data", state.release);
   return fmt::format("`kubus undo {} --with-data` also returns the data to the snapshot {}.",
                      state.release, state.snapshots);
+}
+
+// Helm and kubectl take no snapshot, but the database can have an hourly or a manual one.
+std::string advice_without_own_snapshot(Reader& reader, const Explanation& e) {
+  const Object backend = e.place && !e.path.empty() ? reader.get(*e.place) : Object();
+  std::set<std::string> claims;
+  for (const Object& pod : backend ? some_pods_of(reader, backend, {}) : std::vector<Object>()) {
+    for (const auto& [mount, claim] : unrecorded_mounts_of(pod)) claims.insert(claim);
+  }
+  std::string out = "As far as you can see, no snapshot precedes the release.";
+  int64_t newest = 0;
+  for (const Object& object : reader.list_if_permitted(snapshots::kind(), e.cause->object.ns)) {
+    const snapshots::Snapshot one(object);
+    if (!claims.contains(one.claim) || object.ns() != backend.ns() || one.time <= newest ||
+        one.time > e.cause->time_ns / kSecond || one.phase != snapshots::Phase::kReady ||
+        one.reason == snapshots::Reason::kSetAside)
+      continue;
+    newest = one.time;
+    out = fmt::format("`kubus volume revert {} --to {} -n {}` returns them to {}.", one.claim,
+                      object.name(), object.ns(),
+                      inquiry::short_time(newest * kSecond, reader.now_ns()));
+  }
+  return "That leaves the data as they are. " + out;
 }
 
 // Returns the starts of the last intervals with a bad and with a good request.
@@ -258,8 +279,12 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
     advice = data_advice(*state);
     return;
   }
-  if (out->cause->migrates && state->data == kNoSnapshot && !state->undo)
-    advice.insert(0, advice.empty() ? kNoSnapshotAdvice : std::string(kNoSnapshotAdvice) + " ");
+  if (out->cause->migrates && state->data == kNoSnapshot && !out->reversal) {
+    const std::string data = advice_without_own_snapshot(reader, *out);
+    // It follows the command, which is either the undo or the start of the advice.
+    advice = out->way_back.undo != 0 ? std::string(trimmed(data + " " + advice))
+                                     : fmt::format("{}. {}", trimmed(advice, ". "), data);
+  }
   if (state->data != kCanReturn) return;
   // The command comes first, because a long advice is cut.
   if (!advice.empty()) advice.insert(0, out->way_back.undo == 0 ? " Otherwise, " : " ");

@@ -620,6 +620,8 @@ class RequestInquiry {
         }))
       one->restart.clear();
     one->heals = false;
+    one->by_hand = one->change.advice;
+    if (one->change.migrates && !seems_over_) return;  // waiting doesn't repair the data
     one->by_hand =
         fmt::format("{}; {}", one->change.advice,
                     seems_over_            ? "nothing more is needed if requests stay good"

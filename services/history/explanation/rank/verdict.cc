@@ -239,6 +239,7 @@ void find_way_back_of_guess(Reader& reader, const Case& problem, Repair repair, 
   if (!repair.guessed) return;
   const Suspect& one = *repair.guessed;
   Explanation as_cause{.subject = out->subject, .root = out->root, .cause = one.change};
+  std::tie(as_cause.path, as_cause.place) = std::tie(out->path, out->place);
   std::tie(as_cause.trigger, as_cause.reversal) = std::tie(one.trigger, one.reversal);
   take_repair(one, &repair);
   find_way_back(reader, &problem, repair, &as_cause);
