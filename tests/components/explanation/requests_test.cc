@@ -415,9 +415,10 @@ TEST_F(WhyRequests, AMachineThatHasReturnedExplainsTheFailuresOfItsAbsence) {
     "reason":"NodeLost","subject":{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"api"}}})"));
   run_pod("api-new");
   serve(40, {{"api-new", 503}});
+  EXPECT_EQ(ask().fault, Fault::kMachine) << text_;
   remove("system:evictor", "problems", "replicaset.api");
   EXPECT_EQ(ask().fault, Fault::kMachine) << text_;
-  EXPECT_THAT(text_, HasSubstr("A Pod of replicaset/api was on a lost node from"));
+  EXPECT_THAT(text_, HasSubstr("The node of a Pod of replicaset/api was lost at"));
   serve(70, {{"api-new", 503}});
   EXPECT_EQ(ask().fault, Fault::kNone) << text_;
 }

@@ -461,15 +461,18 @@ class RequestInquiry {
     const int64_t start_ns = rise_.start * kSecond, now_ns = reader_.now_ns();
     for (const Tier& tier : path_.tiers) {
       for (const Outage& one : outages_of(reader_, tier.workload)) {
-        if (one.reason != name_of(diagnosis::Reason::kNodeLost) || start_ns > one.end_ns ||
+        const int64_t end_ns = one.end_ns != 0 ? one.end_ns : now_ns;
+        if (one.reason != name_of(diagnosis::Reason::kNodeLost) || start_ns > end_ns ||
             start_ns + kMarginNs < one.start_ns ||
-            (one.end_ns + kMarginNs < now_ns && !evidence_.is_over))
+            (end_ns + kMarginNs < now_ns && !evidence_.is_over))
           continue;
         nobody_.fault = Fault::kMachine;
-        nobody_.evidence = fmt::format(
-            "A Pod of {} was on a lost node from {} to {}.", name(tier.workload),
-            inquiry::short_time(one.start_ns, now_ns), inquiry::short_time(one.end_ns, now_ns));
-        nobody_.by_hand = "none is needed if requests are answered well within a minute";
+        nobody_.evidence =
+            fmt::format("The node of a Pod of {} was lost at {}.", name(tier.workload),
+                        inquiry::short_time(one.start_ns, now_ns));
+        nobody_.by_hand = one.end_ns != 0
+                              ? "none is needed if requests are answered well within a minute"
+                              : fmt::format("see `kubus why {}`", name_in(tier.workload, ""));
         return;
       }
     }
