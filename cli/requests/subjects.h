@@ -14,8 +14,7 @@ struct FormerRoute {
   ObjectKey route;
   std::string host;
 };
-// Returns the last route that had the URL's host, if one of the last day's latest changes ended
-// that.
+// Returns a route that had the URL's host before one of the latest changes of routes, within a day.
 std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const std::string& url,
                                                 const std::string& ns, int64_t now_ns);
 

@@ -409,10 +409,26 @@ TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
   EXPECT_THAT(text_, HasSubstr("The load rose from 5.0 to 50.0"));
 }
 
-TEST_F(WhyRequests, AMachineThatHasReturnedExplainsTheFailuresOfItsAbsence) {
-  change("bob", "configmaps", "settings", R"({"data":{"PORT":"81"}})");
-  ASSERT_TRUE(w_.create("problems", "default", R"({"metadata":{"name":"replicaset.api"},"spec":{
+class WhyLostNode : public WhyRequests {
+ protected:
+  void lose_node() {
+    ASSERT_TRUE(w_.create("problems", "default", R"({"metadata":{"name":"replicaset.api"},"spec":{
     "reason":"NodeLost","subject":{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"api"}}})"));
+  }
+};
+
+TEST_F(WhyLostNode, ItExcusesNoLaterRelease) {
+  lose_node();
+  serve(10, {{"api-old", 200}});
+  const uint64_t release = set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  serve(20, {{"api-new", 500}});
+  expect_cause(ask(), release, Certainty::kInferred);
+}
+
+TEST_F(WhyLostNode, AMachineThatHasReturnedExplainsTheFailuresOfItsAbsence) {
+  change("bob", "configmaps", "settings", R"({"data":{"PORT":"81"}})");
+  lose_node();
   run_pod("api-new");
   serve(40, {{"api-new", 503}});
   EXPECT_EQ(ask().fault, Fault::kMachine) << text_;

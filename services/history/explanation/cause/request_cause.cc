@@ -455,21 +455,28 @@ class RequestInquiry {
     return true;
   }
 
-  // The failures outlast the loss of a machine, until its Pods have started again.
+  // The failures outlast the loss of a machine, until its Pods have started again. But a workload
+  // can also serve for days without that machine, and a release can break it meanwhile.
+  bool explains_failures(const Outage& outage) const {
+    constexpr int64_t kMinuteNs = 60 * kSecond;
+    const int64_t delay_ns = rise_.start * kSecond - outage.start_ns;
+    auto came_between = [&](const Suspect& one) {
+      return one.strength >= Strength::kDiffers && one.change.time_ns > outage.start_ns;
+    };
+    const bool is_recent = outage.end_ns == 0 || outage.end_ns + kMinuteNs >= reader_.now_ns();
+    return outage.reason == name_of(diagnosis::Reason::kNodeLost) && -kMinuteNs <= delay_ns &&
+           delay_ns <= 2 * kMinuteNs && (is_recent || evidence_.is_over) &&
+           std::ranges::none_of(suspects_, came_between);
+  }
+
   void report_lost_node() {
-    constexpr int64_t kMarginNs = 60 * kSecond;
-    const int64_t start_ns = rise_.start * kSecond, now_ns = reader_.now_ns();
     for (const Tier& tier : path_.tiers) {
       for (const Outage& one : outages_of(reader_, tier.workload)) {
-        const int64_t end_ns = one.end_ns != 0 ? one.end_ns : now_ns;
-        if (one.reason != name_of(diagnosis::Reason::kNodeLost) || start_ns > end_ns ||
-            start_ns + kMarginNs < one.start_ns ||
-            (end_ns + kMarginNs < now_ns && !evidence_.is_over))
-          continue;
+        if (!explains_failures(one)) continue;
         nobody_.fault = Fault::kMachine;
         nobody_.evidence =
             fmt::format("The node of a Pod of {} was lost at {}.", name(tier.workload),
-                        inquiry::short_time(one.start_ns, now_ns));
+                        inquiry::short_time(one.start_ns, reader_.now_ns()));
         nobody_.by_hand = one.end_ns != 0
                               ? "none is needed if requests are answered well within a minute"
                               : fmt::format("see `kubus why {}`", name_in(tier.workload, ""));
