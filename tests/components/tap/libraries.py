@@ -6,6 +6,7 @@ import os
 import pathlib
 import subprocess
 
+import cases
 from lab import FAILURES, NODE, Pod, Tap, sh, until
 
 INSTALLED, SOURCES = os.environ["LIBRARIES"], pathlib.Path(__file__).parent / "libraries"
@@ -18,11 +19,16 @@ REDIS = [(None, 6379, "secret", "jobs"), ("errors", 6381, "", "jobs"), ("denied"
 POSTGRES = [(None, 5432, "secret", "select 1 + ?"), ("errors", 5432, "secret", "select 1 / (? - 1)"), ("denied", 5432, "wrong", "select ?")]
 MYSQL = [(None, 3307, "secret", "select 1 + ?"), ("errors", 3307, "secret", "select exp(9999 + ?)"), ("denied", 3307, "wrong", "select ?")]
 HTTP = [(None, 80, "", "/"), ("errors", 80, "", "/503"), ("denied", 80, "", "/403")]
+# The errors of gRPC can't be read. cases.py has the resolvers of glibc and BusyBox.
+GRPC = [(None, 9000, "", "0")]
+DNS = [(None, 53, "", "db.c.example"), ("errors", 53, "", "missing.example")]
 CLIENTS = [
     (REDIS, {"redis-py": PYTHON, "ioredis": NODEJS, "node-redis": NODEJS, "Jedis": JAVA}),
     (POSTGRES, {"psycopg": PYTHON, "node-postgres": NODEJS, "pgJDBC": JAVA}),
     (MYSQL, {"PyMySQL": PYTHON, "mysql2": NODEJS, "Connector/J": JAVA}),
     (HTTP, {"Requests": PYTHON, "fetch": NODEJS, "HttpClient": JAVA}),
+    (GRPC, {"grpcio": PYTHON, "grpc-js": NODEJS, "grpc-java": JAVA}),
+    (DNS, {"dnspython": PYTHON, "c-ares": NODEJS}),
 ]
 # It reads the server's variables on each new connection, with a query that looks like any other.
 OWN_QUERIES = {("Connector/J", "errors"): 5}
@@ -43,8 +49,14 @@ def is_counted_right(tap, library, program, counter, port, *arguments):
     with pod.entered():
         output = subprocess.run([*program, library, NODE, str(port), *arguments], capture_output=True, text=True, timeout=300)
     assert sum(line.startswith("failed: " if counter else "succeeded") for line in output.stdout.splitlines()) == 5, output
-    tap.drain()
     counts = tap.totals[pod.name]
+
+    def has_counts():
+        tap.drain()
+        return counts.total() > 0
+
+    # A look-up has failed only when the resolver tries no further name.
+    until(has_counts)
     failures = sum(counts[name] for name in FAILURES)
     expected = counts["answers"] - OWN_QUERIES.get((library, counter), 0) if counter else 0
     is_right = counts[counter or "answers"] >= 5 and failures == expected and not counts["rejected"]
@@ -53,6 +65,7 @@ def is_counted_right(tap, library, program, counter, port, *arguments):
 
 
 start_servers()
+cases.start_servers()
 tap = Tap()
-results = [is_counted_right(tap, *client, *case) for cases, clients in CLIENTS for client in clients.items() for case in cases]
+results = [is_counted_right(tap, *client, *case) for inputs, clients in CLIENTS for client in clients.items() for case in inputs]
 assert all(results), f"{results.count(False)} of {len(results)} failed"

@@ -1,3 +1,9 @@
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannelBuilder;
+import io.grpc.MethodDescriptor;
+import io.grpc.stub.ClientCalls;
+import java.io.ByteArrayInputStream;
+import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -39,11 +45,29 @@ public record Client(String library, String address, String password, String tex
     if (status != 200) throw new Exception("status " + status);
   }
 
+  record Bytes() implements MethodDescriptor.Marshaller<InputStream> {
+    public InputStream stream(InputStream value) {
+      return value;
+    }
+
+    public InputStream parse(InputStream stream) {
+      return stream;
+    }
+  }
+
+  void callGrpc() {
+    var method = MethodDescriptor.newBuilder(new Bytes(), new Bytes()).setType(MethodDescriptor.MethodType.UNARY).setFullMethodName("s/m");
+    var channel = ManagedChannelBuilder.forTarget(address).usePlaintext().build();
+    ClientCalls.blockingUnaryCall(channel, method.build(), CallOptions.DEFAULT, new ByteArrayInputStream(text.getBytes()));
+    channel.shutdown();
+  }
+
   void call() throws Exception {
     switch (library) {
       case "Jedis" -> callRedis();
       case "pgJDBC" -> callSql("jdbc:postgresql://" + address + "/postgres?sslmode=disable");
       case "Connector/J" -> callSql("jdbc:mysql://" + address + "/app?sslMode=DISABLED");
+      case "grpc-java" -> callGrpc();
       default -> callHttp();
     }
   }

@@ -38,6 +38,17 @@ const calls = {
     await answer.text();
     if (!answer.ok) throw new Error(answer.statusText);
   },
+  async "grpc-js"() {
+    const grpc = require("@grpc/grpc-js");
+    const client = new grpc.Client(`${host}:${port}`, grpc.credentials.createInsecure());
+    const call = require("node:util").promisify(client.makeUnaryRequest).bind(client);
+    await call("/s/m", Buffer.from, String, text).finally(() => client.close());
+  },
+  async "c-ares"() {
+    const resolver = new (require("node:dns/promises").Resolver)();
+    resolver.setServers([host]);
+    await resolver.resolve4(text);
+  },
 };
 
 (async () => {

@@ -2,6 +2,8 @@
 import contextlib
 import sys
 
+import dns.resolver  # type: ignore
+import grpc  # type: ignore
 import psycopg
 import pymysql  # type: ignore
 import redis
@@ -27,11 +29,18 @@ def call_sql(connection):
             raise
 
 
+def call_grpc():
+    with grpc.insecure_channel(f"{host}:{port}") as channel:
+        channel.unary_unary("/s/m")(text.encode(), timeout=30)
+
+
 CALLS = {
     "redis-py": call_redis,
     "psycopg": lambda: call_sql(psycopg.connect(host=host, port=port, user="app", password=password, dbname="postgres", sslmode="disable")),
     "PyMySQL": lambda: call_sql(pymysql.connect(host=host, port=int(port), user="app", password=password, database="app")),
     "Requests": lambda: requests.get(f"http://{host}:{port}{text}", timeout=30).raise_for_status(),
+    "grpcio": call_grpc,
+    "dnspython": lambda: dns.resolver.resolve_at(host, text),
 }
 for _ in range(5):
     try:
