@@ -22,7 +22,7 @@ HTTP = [(None, 80, "", "/"), ("errors", 80, "", "/503"), ("denied", 80, "", "/40
 # The errors of gRPC can't be read. cases.py has the resolvers of glibc and BusyBox.
 GRPC = [(None, 9000, "", "0")]
 DNS = [(None, 53, "", "db.c.example"), ("errors", 53, "", "missing.example")]
-CLIENTS = [
+CLIENTS: list[tuple[list, dict]] = [
     (REDIS, {"redis-py": PYTHON, "ioredis": NODEJS, "node-redis": NODEJS, "Jedis": JAVA}),
     (POSTGRES, {"psycopg": PYTHON, "node-postgres": NODEJS, "pgJDBC": JAVA}),
     (MYSQL, {"PyMySQL": PYTHON, "mysql2": NODEJS, "Connector/J": JAVA}),
