@@ -29,7 +29,22 @@ def serve(port, reply):
     return server
 
 
+def drop_after_goodbye():
+    """The server says close_notify in place of an answer, and closes only after the client has."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("valid", "key")
+
+    def handle(connection, *_):
+        with contextlib.suppress(OSError), context.wrap_socket(connection, server_side=True) as secure:
+            secure.recv(65536)
+            secure.unwrap().recv(1)
+
+    server = socketserver.ThreadingTCPServer(("", 7443), handle)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
 def start_servers():
+    drop_after_goodbye()
     serve(7000, lambda _: b"")
     serve(7001, lambda _: time.sleep(0.4) or b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
     serve(7002, lambda data: data[1:])
@@ -135,6 +150,7 @@ CASES = {
     "timeout": (f"{CURL} -m 1 {NODE}/hang", dict(abandoned=1)),
     "timeout under TLS": (f"{CURL} -m 2 --http1.1 https://{NODE}/hang", dict(abandoned=1)),
     "dropped": (f"{CURL} --http1.1 http{{,s}}://{NODE}/drop", dict(dropped=2)),
+    "dropped, client closes first": (f"{CURL} --http1.1 https://{NODE}:7443", dict(dropped=1)),
     "HTTP/2": (f"{CURL} --http2-prior-knowledge {NODE}:83/large", dict(answers=1)),
     "PostgreSQL": (f"{PSQL} psql <<<'{DUPLICATE} select 1/(random()*0); set role pg_monitor; table pg_authid;'", dict(answers=4, rejected=1, errors=1, denied=1)),
     "PostgreSQL, transaction": (f"{PSQL} psql <<<'begin; select 1/(random()*0); rollback; begin; select 1; commit;'", dict(answers=3, errors=1)),

@@ -83,6 +83,12 @@ static __noinline void on_pod_record(struct packet* p, struct connection* c, __u
   struct request* r = c->requests;
   if (size == ALERT_SIZE) {  // close_notify: the last message may have been a goodbye
     c->possible_tickets = 0;
+    // The Pod's reply to the peer's close_notify can come before the peer's FIN.
+    if (c->peer.last_record_size - c->tls_overhead == ALERT_SIZE && r->state >= WAITING &&
+        !c->possible_latency) {
+      r->state = NO_REQUEST;
+      count(p, c, TAP_DROPPED);
+    }
     if (r->state && since(p, r->sent_at) < MIN_PATIENCE) r->state = TENTATIVE;
     return;
   }
