@@ -30,6 +30,8 @@ class Application:
     rollout_seconds: int = 60
     # Nobody may look at the answers for this application while they change `why`.
     set_aside: bool = False
+    # Follows the name in the site's host, so that one cluster can have several installations.
+    host_suffix: str = ""
 
     @property
     def deployment_files(self) -> Path:
@@ -38,7 +40,7 @@ class Application:
     @property
     def url(self) -> str:
         """A domain of a Compose file is always served over HTTPS."""
-        return f"{'https' if self.tool == 'compose' else 'http'}://{self.name}.test"
+        return f"{'https' if self.tool == 'compose' else 'http'}://{self.name}{self.host_suffix}.test"
 
 
 def catalog() -> dict[str, Application]:

@@ -17,7 +17,7 @@ from .images import Image, write_archive
 # The run has a network of its own, so the port is free.
 PROXY_PORT = 8001
 GROUPS = {"pods": "/api/v1", "deployments": "/apis/apps/v1", "statefulsets": "/apis/apps/v1", "ingresses": "/apis/networking.k8s.io/v1",
-          "problems": "/apis/kubus.io/v1"}
+          "problems": "/apis/kubus.io/v1", "guards": "/apis/kubus.io/v1", "services": "/api/v1", "configmaps": "/api/v1", "secrets": "/api/v1"}
 
 
 class Cluster:

@@ -7,6 +7,7 @@ from collections import Counter
 from typing import Any
 
 from .application import catalog
+from .guarded import scores
 from .installation import readers_of_changed_settings
 from .mistakes import harmless_edits, mistakes_in
 from .plan import DECK, MAX_NEW_TRIES, choose, shape_of
@@ -104,6 +105,22 @@ class ScorerTest(unittest.TestCase):
         self.assertEqual([one.misses_aim() for one in table[:5]], [True, True, True, False, True])
         results = [f"{one.count} of {one.total}" for one in table]
         self.assertEqual(results, ["2 of 5", "1 of 5", "1 of 2", "0 of 1", "2 of 2", "0 of 0", "4 of 5", "4 of 7", "0 of 0"])
+
+
+class GuardedChanges(unittest.TestCase):
+    def test_only_reverts_and_changes_beyond_repair_meet_the_aim(self) -> None:
+        cases: list[tuple[str, dict[str, Any]]] = [
+            (scores.REPAIRED, {"state": "Reverted", "answered_afterwards": True}),
+            (scores.STILL_BROKEN, {"state": "Reverted"}),
+            (scores.BEYOND_REPAIR, {"state": "Failed", "repaired_by_hand": False}),
+            (scores.SECRET, {"state": "Failed", "reason": "Problem", "changed": ["secret/db"]}),
+            (scores.STAYS, {"state": "Failed", "reason": "Problem", "changed": ["secret/db", "deployment/web"], "repaired_by_hand": True}),
+            (scores.MISSED, {"state": "Kept"}),
+            (scores.MISSED, {"state": "Watching"}),
+        ]
+        results = [scores.Result("helm", "web", "web-1", "limit", "an edit", True, truth="harmful", **fields) for _, fields in cases]
+        self.assertEqual([result.outcome() for result in results], [outcome for outcome, _ in cases])
+        self.assertEqual(next(iter(scores.measures(results).values())), "3 of 7")
 
 
 if __name__ == "__main__":

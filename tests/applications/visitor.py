@@ -31,6 +31,7 @@ class Visitor:
         self.first_note: tuple[str, str] | None = None
         self.visits: list[Visit] = []
         self.leaving = threading.Event()
+        self.is_away = False
 
     def visit(self) -> Visit:
         started, text = time.monotonic(), new_text()
@@ -52,7 +53,8 @@ class Visitor:
 
     def keep_visiting(self, pause: float = PAUSE_SECONDS) -> None:
         while not self.leaving.is_set():
-            self.visits.append(self.visit())
+            if not self.is_away:
+                self.visits.append(self.visit())
             self.leaving.wait(pause)
 
     def since(self, moment: float) -> list[Visit]:
