@@ -170,7 +170,7 @@ std::string_view node_of_agent(std::string_view actor) {
 }
 
 std::string shown_name(std::string_view author) {
-  bool is_administrator = author == "admin" || author.starts_with("admin's guard/");
+  bool is_administrator = author == "admin" || author.starts_with("admin's ");
   return (is_administrator ? "kubus-" : "") + std::string(author);
 }
 

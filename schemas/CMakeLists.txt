@@ -1,5 +1,6 @@
 flatbuffer_schema(bus OBJECT_API FILES bus/envelope.fbs bus/event.fbs bus/admission.fbs bus/heartbeat.fbs)
 flatbuffer_schema(rehearsal OBJECT_API FILES bus/rehearsal.fbs)
+flatbuffer_schema(release_plan OBJECT_API FILES bus/release_plan.fbs)
 flatbuffer_schema(audit OBJECT_API FILES bus/audit.fbs)
 flatbuffer_schema(user_backups OBJECT_API FILES bus/user_backups.fbs)
 flatbuffer_schema(metrics FILES bus/metrics.fbs)

@@ -5,7 +5,7 @@ add_subdirectory(state/labels)
 add_subdirectory(kinds)
 add_subdirectory(power)
 component(store EXCEPT audit/accesses_test.cc audit/audit_log_test.cc auth/rules_test.cc custom/gateway_kinds_test.cc write/host_names_test.cc
-  DEPS kubus_store_state kubus_store_labels kubus_store_kinds kubus_patch kubus_selectors kubus_validation kubus_codec kubus_guests kubus_hosts kubus_kept kubus_node kubus_node_settings kubus_object kubus_pods kubus_rbac kubus_settings kubus_structural kubus_url kubus_versions kubus_writer
+  DEPS kubus_store_state kubus_store_labels kubus_store_kinds kubus_patch kubus_selectors kubus_validation kubus_codec kubus_guards kubus_guests kubus_hosts kubus_kept kubus_node kubus_node_settings kubus_object kubus_pods kubus_rbac kubus_settings kubus_structural kubus_url kubus_versions kubus_writer
     kubus_schema_bus kubus_schema_audit kubus_schema_api kubus_token kubus_pki kubus_bus kubus_bus_kit kubus_bus_grants kubus_bus_metrics kubus_bus_nats kubus_bytestream_keys kubus_outline kubus_backups)
 component(store_testing SRCS testing/store_fixture.cc TESTS audit/accesses_test.cc audit/audit_log_test.cc auth/rules_test.cc custom/gateway_kinds_test.cc write/host_names_test.cc DEPS kubus_store kubus_bus_sim kubus_bus_kit)
 add_subdirectory(replication)

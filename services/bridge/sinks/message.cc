@@ -61,6 +61,8 @@ void describe_problem(const kit::EventView& event, const Object& problem, Messag
     m->type = Message::Type::kOpened;
     m->warning = true;
   }
+  if (m->kind == "StandingGuard" && m->api_version == "kubus.io/v1")
+    m->command = fmt::format("kubus guard status -n {}", m->ns);
   if (m->kind == "Guard" && m->api_version == "kubus.io/v1")
     m->command = fmt::format("kubus describe guard/{} -n {}", for_shell(m->name), m->ns);
   m->sentence.words(". Details: ").value(m->command);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/bus/verbs.h"
+#include "schemas/bus/walked_bytes.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/secrets/sha256.h"
@@ -37,22 +38,6 @@ class Embedded {
   const uint8_t* start_;
   flatbuffers::uoffset_t size_ = 0;
 };
-
-// Returns about how many bytes a reader of the operation walks.
-size_t walked_bytes(const wire::Operation& op) {
-  size_t sum = 0;
-  auto add = [&](const auto*... parts) { ((sum += parts ? parts->size() : 0), ...); };
-  add(op.group(), op.resource(), op.namespace_(), op.name(), op.subresource(), op.object(),
-      op.patch(), op.field_manager(), op.precondition_uid(), op.label_selector(),
-      op.field_selector(), op.continue_token(), op.revisions(), op.api_version());
-  if (op.cause()) add(op.cause()->revisions());
-  for (const auto* list :
-       {op.problems(), op.paths(), op.connect() ? op.connect()->command() : nullptr}) {
-    add(list);
-    for (flatbuffers::uoffset_t i = 0; list && i < list->size(); ++i) add(list->Get(i));
-  }
-  return sum;
-}
 
 // Verifies the fields that in_name_of() takes. Unlike the generated verifier, it rejects a request
 // that shows the same bytes again and again, and takes linear time.

@@ -408,7 +408,8 @@ bool is_record(std::string_view resource) {
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
          resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards" ||
          resource == "revocations" || resource == "logins" || resource == "volumemoves" ||
-         resource == "volumereverts" || resource == "volumestandbys";
+         resource == "volumereverts" || resource == "volumestandbys" || resource == "releases" ||
+         resource == "stagedmanifests";
 }
 
 bool is_push(const kit::EventView& e) {

@@ -31,8 +31,8 @@ constexpr bus::Duration kLeaseTime = std::chrono::days(30);
 // The others act on time alone, or on measurements that a fork lacks.
 std::vector<std::string_view> rehearsed_controllers() {
   std::vector<std::string_view> out = controllers::controller_names();
-  for (const char* name :
-       {"cronjob", "autoscaler", "lastoutputs", "oldimages", "guard", "volumestandbys"})
+  for (const char* name : {"cronjob", "autoscaler", "lastoutputs", "oldimages", "guard",
+                           "standingguard", "release", "volumestandbys"})
     std::erase(out, name);
   return out;
 }

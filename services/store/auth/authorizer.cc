@@ -18,6 +18,7 @@
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/pods/last_output.h"
 #include "services/common/kinds/queues/names.h"
+#include "services/common/kinds/releases/releases.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/standbys.h"
@@ -27,6 +28,7 @@
 #include "services/store/auth/outside.h"
 #include "services/store/auth/pod_certificates.h"
 #include "services/store/errors/errors.h"
+#include "services/store/state/batch.h"
 
 namespace kubus::store {
 namespace {
@@ -177,7 +179,17 @@ class FixedRoles final : public Authorizer {
     // The answer to a write shows the output, too.
     if (a.kind == &pods::last_output_kind() && !roles_.allows(user, log_attributes(a.ns), view))
       return false;
-    return reads_own_token(a) || roles_.allows(user, attributes_of(a), view);
+    return reads_own_token(a) || roles_.allows(user, attributes_of(a), view) ||
+           reads_own_release(user, a, view);
+  }
+
+  // A Release may lock its writer out, who must still learn that it was applied.
+  static bool reads_own_release(const Subject& user, const Access& a, const View& view) {
+    if (a.verb != Verb::Get || a.past || !schema::same_kind(a.kind, &releasing::kind()) ||
+        a.name.size() > kMaxName || a.ns.size() > kMaxNs)
+      return false;
+    const Stored release = view.find(*a.kind, a.ns, a.name);
+    return release && release.object(*a.kind).field("status.writer.name") == user.user;
   }
 
   // A token for the control plane has the cluster's keys in its Secret, encrypted.
@@ -355,6 +367,8 @@ Attributes attributes_of(const Access& a) {
   out.resource = a.kind == nullptr ? "*" : std::string_view(a.kind->resource);
   out.subresource = a.subresource;
   if (!administers) out.ns = a.ns;
+  // Staged manifests can have the Secrets of any namespace.
+  if (schema::same_kind(a.kind, &releasing::staged_kind()) && !wire::is_write(a.verb)) out.ns = {};
   // A role in a namespace can permit reading the Namespace itself.
   bool reads = a.verb == Verb::Get || a.verb == Verb::History || needs(a, Permission::kFollow);
   if (reads && out.group.empty() && out.resource == "namespaces") out.ns = a.name;

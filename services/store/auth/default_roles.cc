@@ -152,6 +152,7 @@ constexpr Rule kRules[] = {
      "gateways gateways/status httproutes httproutes/status referencegrants "
      "grpcroutes grpcroutes/status backendtlspolicies backendtlspolicies/status"},
     {"system:aggregate-to-view", kRead, "kubus.io", "guards problems queues queues/status subscriptions subscriptions/status"},
+    {"system:aggregate-to-view", kRead, "kubus.io", "releases standingguards"},
     {"system:aggregate-to-view", kRead, "kubus.io", "pushedimages pushedimages/status"},
     {"system:aggregate-to-view", kRead, "kubus.io", "volumemoves volumemoves/status volumestandbys volumestandbys/status"},
     {"system:aggregate-to-view", kRead, "kubus.io", "localsnapshots localsnapshots/status volumereverts volumereverts/status"},
@@ -180,6 +181,7 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-edit", kWrite, "kubus.io", "guards queues subscriptions"},
     {"system:aggregate-to-edit", kWrite, "kubus.io", "localsnapshots volumereverts"},
     {"system:aggregate-to-edit", kWrite, "kubus.io", "pushedimages"},
+    {"system:aggregate-to-edit", kWrite, "kubus.io", "releases stagedmanifests standingguards"},
     {"system:aggregate-to-edit", "get", "kubus.io", "pushedimages/content"},
     {"system:aggregate-to-edit", kWrite, "networking.k8s.io", "ingresses networkpolicies"},
     {"system:aggregate-to-edit", kWrite, "policy", "poddisruptionbudgets"},

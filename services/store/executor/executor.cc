@@ -13,17 +13,19 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/delegation.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/store/admission/reviews.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/custom/definitions.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/publish.h"
-#include "services/store/guards/rights.h"
+#include "services/store/guards/delegation.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/accesses.h"
 #include "services/store/operation/audit.h"
 #include "services/store/operation/open_kinds.h"
+#include "services/store/releases/admission.h"
 #include "services/store/verbs/verbs.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/quota_status.h"
@@ -58,7 +60,7 @@ Origin origin_of(const Incoming& in) {
   out.source = source_of(r);
   Caller caller = caller_of(in);
   if (caller.identity != nullptr) out.user = text_of(caller.identity->user());
-  if (in.guard) out.user = in.guard->name();
+  if (in.delegation) in.delegation->attribute(&out);
   if (caller.impersonator != nullptr)
     out.source.append(wire::kImpersonatedBy).append(text_of(caller.impersonator->user()));
   return out;
@@ -153,11 +155,9 @@ Status take_room(bool writes, size_t* room, OutcomeData* out) {
   return writes ? Status() : Status(reply_is_full());
 }
 
-// The controller reads its Guard to learn whether the writer could still revert all changes.
-Status authorize_guard(const Scope& s, const GuardWriter& writer) {
-  if (Status st = writer.check_identity(s.env.roles, s.view()); !st) return st;
-  if (s.op.verb() != wire::Verb::Get || !schema::same_kind(s.kind, &guards::kind())) return {};
-  return writer.check_revert(s.env.authorizer, s.env.roles, s.view());
+Status authorize_delegated(const Scope& s, const Delegation& delegation) {
+  if (Status st = delegation.check_identity(s.env.roles, s.view()); !st) return st;
+  return delegation.check_operation(s.op.verb(), s.kind, s.env.authorizer, s.env.roles, s.view());
 }
 
 // Whether a write is accepted while the store is nearly full. Without their Leases the controllers
@@ -330,8 +330,8 @@ bool Executor::run_request(Incoming incoming) {
     park(std::move(incoming), needed);
     return true;
   }
-  if (auto guard = guards::guard_behind(incoming.actor, text_of(request.source())))
-    return run_for_guard(std::move(incoming), *guard);
+  if (auto delegator = guards::delegator_of(incoming.actor, text_of(request.source())))
+    return run_delegated(std::move(incoming), *delegator);
   if (has_write(request, env_.ports.kinds)) return run_write(std::move(incoming));
   if (has_connect(request)) {
     run_connects(std::move(incoming));
@@ -346,16 +346,16 @@ bool Executor::run_request(Incoming incoming) {
 }
 
 // Reads run at once, because the rights are lent for this call only.
-bool Executor::run_for_guard(Incoming incoming, const ObjectKey& guard) {
+bool Executor::run_delegated(Incoming incoming, const ObjectKey& delegator) {
   bool writes = has_write(*incoming.request, env_.ports.kinds);
   View view = !writes ? env_.state.committed() : tx_ ? tx_->view() : env_.state.latest();
-  auto writer = writer_of_guard(guard, env_.roles, view);
+  auto writer = delegation_of(delegator, env_.roles, view);
   if (!writer) {
     replier_.refuse(incoming.reply_to, incoming.id(), writer.error());
     return true;
   }
-  incoming.guard = *std::move(writer);
-  Roles::Loan loan = incoming.guard->lend_former_rights(env_.roles, guard.ns);
+  incoming.delegation = *std::move(writer);
+  Roles::Loan loan = incoming.delegation->lend_former_rights(env_.roles);
   if (writes) return run_write(std::move(incoming));
   run_read(incoming);
   return true;
@@ -488,7 +488,7 @@ void Executor::show_again(const Incoming& incoming, const wire::Operation& op, s
   s.subresource = text_of(op.subresource());
   bool whole = s.subresource.empty() || s.subresource == "status";
   if (!whole || is_hidden_from(caller.actor, *s.kind) || !check_form(s)) return;
-  if (!is_result_of(s, event, own) || !authorize(s)) return;
+  if (hides_manifests(*s.kind, op.verb()) || !is_result_of(s, event, own) || !authorize(s)) return;
   auto stored = view.find_at(*s.kind, s.ns, text_of(event.name()), out->revision);
   if (!stored) return;
   *room -= std::min(*room, stored->bytes.size());
@@ -598,11 +598,16 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
   auto kind = kind_of(op, kinds_for_operation(env_, tx_ ? &*tx_ : nullptr, request, op));
   if (!kind) return kind.error();
   json::monotonic_resource memory(scratch.get(), kScratchBytes);
-  bool on_own_guard = incoming.guard && schema::same_kind(*kind, &guards::kind());
-  Caller caller = on_own_guard ? Caller{incoming.actor} : caller_of(incoming);
+  const Delegation* delegation = incoming.delegation.get();
+  const bool is_own = delegation != nullptr && delegation->is_own(*kind, op);
+  Caller caller = is_own ? Caller{incoming.actor} : caller_of(incoming);
+  // A report is no part of the writer's command. That of a Guard has always had its writer's name.
+  std::optional<Origin> report;
+  if (is_own && !delegation->is_guard())
+    report = Origin{.actor = incoming.actor, .request_id = origin.request_id};
   // Reads don't see the open batch: their replies leave before it is durable.
   Transaction* tx = tx_ && has_write(request, env_.ports.kinds) ? &*tx_ : nullptr;
-  Scope s{env_, tx, caller, origin, op, *kind, request.dry_run(), &memory, out};
+  Scope s{env_, tx, caller, report ? *report : origin, op, *kind, request.dry_run(), &memory, out};
   s.ns = text_of(op.namespace_());
   s.name = text_of(op.name());
   s.subresource = text_of(op.subresource());
@@ -611,11 +616,12 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
   if (Status st = check_form(s); !st) return st;
   // A Guard follows the changes that it guards, and these may have locked their writer out.
   Roles::Loan loan;
-  if (tx != nullptr && !incoming.guard && schema::same_kind(s.kind, &guards::kind()))
+  if (tx != nullptr && !is_own && schema::same_kind(s.kind, &guards::kind()))
     loan =
         lend_rights_before(env_.roles, origin.user, s.ns, env_.request_start, s.view().revision());
   if (Status st = authorize(s); !st) return st;
-  if (Status st = incoming.guard ? authorize_guard(s, *incoming.guard) : Status(); !st) return st;
+  if (Status st = delegation != nullptr ? authorize_delegated(s, *delegation) : Status(); !st)
+    return st;
   if (changes_state(op, env_.ports.kinds) && env_.state.room() != Room::kOk) {
     if (!may_use_last_room(s) || env_.state.room() == Room::kNone)
       return Error(Code::kUnavailable, env_.state.room_reason());

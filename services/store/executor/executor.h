@@ -135,7 +135,7 @@ class Executor {
   // These return false if the request must run in the next turn.
   bool run(Incoming incoming);
   bool run_request(Incoming incoming);
-  bool run_for_guard(Incoming incoming, const ObjectKey& guard);
+  bool run_delegated(Incoming incoming, const ObjectKey& delegator);
   bool run_write(Incoming incoming);
   void run_connects(Incoming incoming);
   void run_read(const Incoming& incoming);

@@ -15,8 +15,8 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/test_requests/test_requests.h"
-#include "services/store/auth/escalation.h"
 #include "services/store/errors/errors.h"
+#include "services/store/guards/standing.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/state/batch.h"
 
@@ -27,52 +27,6 @@ namespace json = boost::json;
 
 constexpr uint64_t kMaxGuardsInNamespace = 1000;
 constexpr ptrdiff_t kMaxRunningGuards = 50;  // in a namespace
-
-struct GuardedChange {
-  ObjectKey key;
-  wire::Verb reverse;  // the verb that reverts it
-};
-
-wire::Verb reverse_of(const wire::Event& event) {
-  if (event.type() == wire::EventType::Added) return wire::Verb::Delete;
-  bool deletes = event.type() == wire::EventType::Deleted ||
-                 std::ranges::count(strings_of(event.changed()), "metadata.deletionTimestamp") > 0;
-  return deletes ? wire::Verb::Create : wire::Verb::Patch;
-}
-
-// Leaves out what the store adds to a request: CustomKinds, and the first objects of a namespace.
-std::vector<GuardedChange> guarded_changes(Revision first, Revision last, const View& view) {
-  std::vector<GuardedChange> out;
-  for (uint64_t at = first.value(); first && at <= last.value(); ++at) {
-    Payload record = view.event(Revision(at));
-    if (record.empty()) continue;
-    const auto& event = *flatbuffers::GetRoot<wire::Event>(record.data());
-    const schema::KindInfo* kind =
-        view.kinds().ever_by_resource(text_of(event.group()), text_of(event.resource()));
-    if (kind == nullptr || text_of(event.actor()) == "store") continue;
-    GuardedChange change{{kind, string_of(event.namespace_()), string_of(event.name())},
-                         reverse_of(event)};
-    std::string_view resource = kind->builtin_resource(), name = change.key.name;
-    bool companion = (resource == "serviceaccounts" && name == "default") ||
-                     (resource == "configmaps" && name == kinds::kAuthorityMap);
-    if (!companion || change.reverse != wire::Verb::Delete) out.push_back(std::move(change));
-  }
-  return out;
-}
-
-// Returns the object before the guarded changes; empty if there was none, or it is unknown.
-Object version_before(const ObjectKey& key, Revision first, const View& view) {
-  auto found = view.find_at(*key.kind, key.ns, key.name, Revision(first.value() - 1));
-  return found && *found && !found->is_pruned() ? found->object(*key.kind) : Object();
-}
-
-bool decides_rights(const schema::KindInfo& kind) {
-  return kind.group == "rbac.authorization.k8s.io" || kind.builtin_resource() == "serviceaccounts";
-}
-
-Revision revision_at_key(const json::object& status, std::string_view key) {
-  return Revision(static_cast<uint64_t>(number_in(status, key)));
-}
 
 Error guard_refused(const ObjectWrite& write, std::string_view why) {
   return kinds::forbidden(*write.kind, write.name, why);
@@ -106,9 +60,7 @@ std::string obstacle_to_revert(const std::vector<GuardedChange>& changes,
     json::value part = codec::part_to_value(other.kind(), other.bytes(), "status");
     const json::object& status = kinds::object_of(part);
     if (!awaits_confirmation(status)) continue;
-    for (const GuardedChange& change :
-         guarded_changes(revision_at_key(status, "firstRevision"),
-                         revision_at_key(status, "lastRevision"), view)) {
+    for (const GuardedChange& change : guarded_changes(revisions_in(status), view)) {
       if (!changed.contains(change.key)) continue;
       return fmt::format(
           "guard/{} still waits for the confirmation of a change of {}; confirm that, or wait for "
@@ -135,8 +87,8 @@ Status admit_test_requests(const ObjectWrite& write, const Authorizer& authorize
   return {};
 }
 
-Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,
-                       const View& view) {
+Status admit_new_guard(const DelegatorWrite& guard, const Authorizer& authorizer,
+                       const Roles& roles, const View& view) {
   const ObjectWrite& write = guard.write;
   if (view.count(*write.kind, std::string(write.ns)) >= kMaxGuardsInNamespace) {
     return guard_refused(write, fmt::format("a namespace can have {} Guards; delete finished ones",
@@ -150,15 +102,20 @@ Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, co
     return guard_refused(write, fmt::format("{} Guards run in this namespace", kMaxRunningGuards));
   if (Status st = admit_test_requests(write, authorizer, view); !st) return st;
   json::object status{{"writer", recorded_writer(write, view)}, {"state", guards::kPending}};
-  Revision last(write.revision.value() - 1);
-  if (guard.request_start <= last) {
-    status["firstRevision"] = guard.request_start.value();
-    status["lastRevision"] = last.value();
+  if (object_in(write.now, "spec").contains("release")) {
+    if (Status st = admit_guarded_release(guard, &status, authorizer, roles, view); !st) return st;
+  } else {
+    if (Revision last(write.revision.value() - 1); guard.request_start <= last) {
+      status["firstRevision"] = guard.request_start.value();
+      status["lastRevision"] = last.value();
+    }
+    const std::string obstacle =
+        obstacle_to_revert(guarded_changes(revisions_in(status), view), others, view);
+    if (!obstacle.empty()) return guard_refused(write, obstacle);
   }
-  std::string obstacle =
-      obstacle_to_revert(guarded_changes(guard.request_start, last, view), others, view);
-  if (!obstacle.empty()) return guard_refused(write, obstacle);
-  if (Status st = GuardWriter(status, roles, view).check_revert(authorizer, roles, view); !st) {
+  const Delegation writer({write.kind, std::string(write.ns), std::string(write.name)},
+                          object_in(write.now, "spec"), status, roles, view);
+  if (Status st = writer.check_revert(authorizer, roles, view); !st) {
     return guard_refused(
         write, fmt::format("its writer couldn't revert the changes: {}", st.error().message));
   }
@@ -178,7 +135,7 @@ std::string_view confirmation_in(const json::value& guard) {
 }
 
 // A confirmation proves that the writer still has access, so nobody else can give it.
-Status admit_confirmation(const GuardWrite& guard, const json::object& status, bool by_writer) {
+Status admit_confirmation(const DelegatorWrite& guard, const json::object& status, bool by_writer) {
   const ObjectWrite& write = guard.write;
   if (!by_writer) {
     return guard_refused(write, fmt::format("only its writer \"{}\" can confirm it",
@@ -197,64 +154,7 @@ Status admit_confirmation(const GuardWrite& guard, const json::object& status, b
 
 }  // namespace
 
-GuardWriter::GuardWriter(const json::object& status, const Roles& roles, const View& view)
-    : writer_(object_in(status, "writer"), roles, view),
-      identity_(writer_.get()),
-      first_(revision_at_key(status, "firstRevision")),
-      last_(revision_at_key(status, "lastRevision")) {}
-
-std::string_view GuardWriter::name() const {
-  return text_in(writer_.get(), "name");
-}
-
-Status GuardWriter::check_identity(const Roles& roles, const View& view) const {
-  return writer_.check(roles, view);
-}
-
-Status GuardWriter::check_revert(const Authorizer& authorizer, const Roles& roles,
-                                 const View& view) const {
-  for (const auto& [key, reverse] : guarded_changes(first_, last_, view)) {
-    Access access = as_caller({.kind = key.kind, .ns = key.ns, .name = key.name, .past = true});
-    if (Status st = authorizer.authorize(access, view); !st) return writer_.explain(st);
-    access.verb = reverse;
-    access.past = false;
-    if (Status st = authorizer.authorize(access, view); !st) return writer_.explain(st);
-    Object before = access.identity != nullptr ? version_before(key, first_, view) : Object();
-    if (!before) continue;
-    if (Status st = check_escalation(*access.identity, view.find(key), before, roles, view); !st)
-      return writer_.explain(st);
-  }
-  return {};
-}
-
-Roles::Loan GuardWriter::lend_former_rights(Roles& roles, std::string_view ns) const {
-  return lend_rights_before(roles, name(), ns, first_, last_);
-}
-
-Roles::Loan lend_rights_before(Roles& roles, std::string_view user, std::string_view ns,
-                               Revision first, Revision last) {
-  return roles.lend(std::string(user), [home = std::string(ns), first, last](const View& view) {
-    Roles::Substitutes former;
-    for (const GuardedChange& change : guarded_changes(first, last, view)) {
-      const ObjectKey& key = change.key;
-      if (decides_rights(*key.kind) && (key.ns.empty() || key.ns == home) &&
-          view.head({key.kind, key.ns, key.name, ""}) <= last)
-        former.emplace(key, version_before(key, first, view));
-    }
-    return former;
-  });
-}
-
-Result<std::shared_ptr<const GuardWriter>> writer_of_guard(const ObjectKey& guard,
-                                                           const Roles& roles, const View& view) {
-  bool valid = !guard.name.empty() && guard.name.size() <= kMaxName && guard.ns.size() <= kMaxNs;
-  Stored found = valid ? view.find(guard) : Stored();
-  if (!found) return not_found(*guard.kind, guard.name);
-  json::value status = codec::part_to_value(*guard.kind, found.bytes.view(), "status");
-  return std::make_shared<const GuardWriter>(kinds::object_of(status), roles, view);
-}
-
-Status admit_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,
+Status admit_guard(const DelegatorWrite& guard, const Authorizer& authorizer, const Roles& roles,
                    const View& view) {
   const ObjectWrite& write = guard.write;
   if (write.old.is_null()) return admit_new_guard(guard, authorizer, roles, view);

@@ -15,7 +15,7 @@ struct Request;
 
 namespace kubus::store {
 
-class GuardWriter;
+class Delegation;
 class Reviews;
 struct SideResults;
 
@@ -32,7 +32,7 @@ struct Incoming {
   std::shared_ptr<SideResults> side_results = nullptr;  // of work beside the turn; null: none
   std::shared_ptr<Reviews> reviews = nullptr;           // admission's answers; null: none
   int64_t extended_ms = 0;                              // the later deadline of a repetition
-  std::shared_ptr<const GuardWriter> guard = nullptr;  // whose rights apply; null: it is no Guard's
+  std::shared_ptr<const Delegation> delegation = nullptr;  // null: the sender's own rights apply
 
   std::string id() const;
   bool is_late(int64_t now_ms) const;  // after its deadline

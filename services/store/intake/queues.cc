@@ -5,7 +5,7 @@
 #include "bus/actors.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/guards/delegation.h"
 
 namespace kubus::store {
 namespace {
@@ -21,9 +21,9 @@ std::string caller_of(const Incoming& incoming, std::string_view role) {
   std::string out(role);
   out.append("\n").append(incoming.actor);
   if (user != nullptr) out.append("\n").append(text_of(user->user()));
-  // Users decide how much Guards read, which must not delay the other controllers.
+  // Users decide how much Guards and Releases read, which must not delay the other controllers.
   if (incoming.request != nullptr &&
-      guards::guard_behind(incoming.actor, text_of(incoming.request->source())))
+      guards::delegator_of(incoming.actor, text_of(incoming.request->source())))
     out.append("\nguards");
   return out;
 }

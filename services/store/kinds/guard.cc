@@ -1,4 +1,4 @@
-// Guard: its spec. The executor records the writer and the changes (services/store/guards).
+// Guard and StandingGuard. The executor records their writers (services/store/guards).
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/test_requests/test_requests.h"
@@ -41,8 +41,20 @@ class GuardRules final : public KindBehaviour {
   }
 };
 
+class StandingGuardRules final : public KindBehaviour {
+ public:
+  std::string check_name(std::string_view name) const override {
+    return validation::check_dns1123_label(name);
+  }
+
+  void prepare_status(Context&, const json::object& before, json::object& after) const override {
+    carry(object_in(before, "status"), make_object(after, "status"), "writer");
+  }
+};
+
 }  // namespace
 
 KUBUS_KIND("kubus.io", Guard, GuardRules);
+KUBUS_KIND("kubus.io", StandingGuard, StandingGuardRules);
 
 }  // namespace kubus::store::kinds

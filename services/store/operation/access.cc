@@ -10,7 +10,6 @@
 #include "schemas/lib/schema/late_kinds.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/backups/user_names.h"
-#include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
@@ -20,7 +19,7 @@
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/provider_names.h"
 #include "services/store/errors/errors.h"
-#include "services/store/guards/rights.h"
+#include "services/store/guards/delegation.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/operation/selection.h"
 #include "services/store/state/continue_token.h"
@@ -161,9 +160,9 @@ Status check_form(const Scope& s) {
 }
 
 Caller caller_of(const Incoming& incoming) {
-  if (incoming.guard) {
-    Access writer = incoming.guard->as_caller({});
-    return {writer.actor, writer.identity};
+  if (incoming.delegation) {
+    Access writer = incoming.delegation->as_caller({});
+    return {writer.actor, writer.identity, nullptr, incoming.delegation.get()};
   }
   const wire::Identity *identity = incoming.identity(), *user = incoming.request->on_behalf_of();
   return {incoming.actor, identity, identity == user || identity == nullptr ? nullptr : user};
@@ -242,8 +241,8 @@ Status authorize_create(const Scope& s) {
 Status authorize(const Scope& s) {
   const wire::Identity* person = s.caller.impersonator ? s.caller.impersonator : s.caller.identity;
   if (Status st = check_provider_name(person, s.view()); !st) return st;
-  // A Guard's writer has no identity from a gateway; the executor checks its recorded credential.
-  if (person != nullptr && s.origin.actor != guards::kActor) {
+  // A recorded writer has no identity from a gateway; the executor checks its recorded credential.
+  if (person != nullptr && s.caller.delegation == nullptr) {
     if (Status st = s.env.roles.credentials().check(*person, s.view()); !st) return st;
   }
   if (s.caller.impersonator != nullptr) {

@@ -24,9 +24,10 @@ using wire::Verb;
 
 constexpr size_t kMaxText = 512, kMaxCommand = 16 << 10, kMaxGroups = 4 << 10, kMaxExtras = 8;
 
-// Components, and Guards and Subscriptions, which don't show what they read, have no records.
+// Components, and Guards, Releases and Subscriptions, which don't show what they read, have no
+// records.
 bool is_recorded(const Incoming& incoming) {
-  if (incoming.guard || incoming.actor.starts_with(bus::kExplainerPrefix)) return false;
+  if (incoming.delegation || incoming.actor.starts_with(bus::kExplainerPrefix)) return false;
   const bus::ActorInfo* row = bus::find_actor(incoming.actor);
   return incoming.identity() != nullptr || row == nullptr || row->role == bus::Role::kAdmin;
 }

@@ -96,10 +96,13 @@ class RollbackPoint {
   Transaction::Savepoint changes_ = {};
 };
 
+class Delegation;
+
 struct Caller {
   std::string_view actor;
   const wire::Identity* identity = nullptr;      // whose permissions apply; null: the actor's own
   const wire::Identity* impersonator = nullptr;  // who acts as `identity`; null: nobody else
+  const Delegation* delegation = nullptr;        // by which the controllers act as this caller
 };
 
 struct Scope {

@@ -25,13 +25,16 @@ inline constexpr uint32_t kCredentialsFormat = 10;
 inline constexpr uint32_t kSettingsFormat = 11;
 // Any of them once it has an object of the kinds from LocalSnapshot to StorageVersionMigration.
 inline constexpr uint32_t kSnapshotsFormat = 12;
-inline constexpr uint32_t kNewestFormat = kSnapshotsFormat;
+// Any of them once it has a Release, a StagedManifest or a StandingGuard.
+inline constexpr uint32_t kReleasesFormat = 13;
+inline constexpr uint32_t kNewestFormat = kReleasesFormat;
 
 // Returns the format that records of the kind with this number need; 0: any.
 constexpr uint32_t format_of_kind(uint16_t number) {
   constexpr uint16_t kFirstExtension = 170, kGuard = 191, kRevocation = 192, kLogin = 193,
                      kSettings = 194, kPushedImage = 195, kVolumeMove = 196, kLocalSnapshot = 197,
-                     kStorageVersionMigration = 206;
+                     kStorageVersionMigration = 206, kRelease = 207, kStandingGuard = 209;
+  if (number >= kRelease && number <= kStandingGuard) return kReleasesFormat;
   if (number >= kLocalSnapshot && number <= kStorageVersionMigration) return kSnapshotsFormat;
   if (number == kSettings || number == kPushedImage || number == kVolumeMove)
     return kSettingsFormat;

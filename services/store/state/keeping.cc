@@ -33,7 +33,7 @@ std::optional<OldChange::Rank> rank_of(uint16_t kind, const wire::Event& e) {
     return OldChange::kProblem;
   }
   if (resource == "leases" || resource == "events" || resource == "lastoutputs" ||
-      part == "status" || part == "binding")
+      resource == "stagedmanifests" || part == "status" || part == "binding")
     return {};
   inquiry::Author author = inquiry::author_of(text_of(e.actor()), text_of(e.user()));
   if (author == inquiry::Author::kSystem) return {};

@@ -227,12 +227,12 @@ Result<Revision> first_position(const ObjectWrite& write, const View& view) {
   return found;
 }
 
+}  // namespace
+
 bool gets_new_writer(const ObjectWrite& write) {
   return write.old.is_null() || value_in(write.old, "spec") != value_in(write.now, "spec") ||
          is_adopted(write);
 }
-
-}  // namespace
 
 RecordedIdentity::RecordedIdentity(const json::object& user) : is_actor_(flag_in(user, "actor")) {
   wire::IdentityT identity;
@@ -255,6 +255,7 @@ Access RecordedIdentity::as_caller(Access access) const {
 }
 
 json::object recorded_writer(const ObjectWrite& caller, const View& view) {
+  if (caller.recorded != nullptr) return *caller.recorded;
   if (caller.identity == nullptr)
     return {{"name", caller.actor}, {"actor", true}, {"uid", uid_behind(caller.actor, true, view)}};
   json::object out = recorded(*caller.identity, caller.impersonator == nullptr, view);

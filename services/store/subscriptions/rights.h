@@ -68,10 +68,15 @@ struct ObjectWrite {
   std::string_view actor;
   const wire::Identity *identity, *impersonator;  // null: none
   Revision revision;                              // that the write will get
+  // The caller as it was recorded, if the controllers act for it.
+  const boost::json::object* recorded = nullptr;
 };
 
 // Returns the caller in the form of status.writer.
 boost::json::object recorded_writer(const ObjectWrite& caller, const View& view);
+
+// Whether the write makes its caller the writer: it sets the spec, or adopts the object.
+bool gets_new_writer(const ObjectWrite& write);
 
 // Call for each create and change, after the fields have their owners. Records the writer of a
 // Subscription. Returns kForbidden if the writer lacks the Subscription's rights, or if there are

@@ -243,7 +243,8 @@ Step run_remove_collection(Scope& s) {
       if (Step st = remove_gracefully(s, &draft, options_of(s.op)); !st) return st;
     }
     last = s.out->revision;
-    if (s.op.return_object() && bytes < kMaxObjectBytes) items.push_back(s.out->object);
+    if (s.op.return_object() && !s.out->object.empty() && bytes < kMaxObjectBytes)
+      items.push_back(s.out->object);
     bytes += stored.bytes.size();
   }
   if (waits) return Wait::kReview;

@@ -6,6 +6,7 @@
 #include "services/store/auth/node_restriction.h"
 #include "services/store/operation/kind_context.h"
 #include "services/store/operation/kind_form.h"
+#include "services/store/releases/admission.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -73,6 +74,7 @@ Step answer_write(Scope& s, Draft* draft) {
   s.out->created = draft->type == ChangeType::kAdded;
   s.out->gone = draft->type == ChangeType::kDeleted;
   if (!s.op.return_object() || is_hidden_from(s.caller.actor, *draft->kind)) return {};
+  if (hides_manifests(*draft->kind, s.op.verb())) return {};
   if (s.subresource == "binding" || s.subresource == "eviction") return {};
   // A dry run shows no revision that doesn't exist.
   if (s.dry_run && draft->before) {

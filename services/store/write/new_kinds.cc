@@ -19,6 +19,7 @@ namespace {
 constexpr uint16_t kFirstNewKind = 150;
 
 std::string_view upgraded_note(uint32_t format) {
+  if (format == kReleasesFormat) return "members-know-releases";
   if (format == kSnapshotsFormat) return "members-know-snapshots";
   if (format == kSettingsFormat) return "members-know-settings";
   if (format == kCredentialsFormat) return "members-know-credentials";
@@ -75,8 +76,8 @@ std::vector<std::string> members_too_old(const Environment& env, uint32_t format
 }  // namespace
 
 void note_upgraded_members(const Environment& env, Transaction& tx) {
-  for (uint32_t format :
-       {kKindsFormat, kGuardsFormat, kCredentialsFormat, kSettingsFormat, kSnapshotsFormat}) {
+  for (uint32_t format : {kKindsFormat, kGuardsFormat, kCredentialsFormat, kSettingsFormat,
+                          kSnapshotsFormat, kReleasesFormat}) {
     if (tx.changes() != 0 && !is_settled(env, format) && env.members_outdated(format).empty())
       tx.put_note(upgraded_note(format), as_bytes(upgraded_note(format)));
   }

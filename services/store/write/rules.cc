@@ -8,19 +8,23 @@
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/guards/standing.h"
 #include "services/common/kinds/images/pushed.h"
+#include "services/common/kinds/releases/releases.h"
 #include "services/common/kinds/settings/contradictions.h"
 #include "services/store/admission/without_phase.h"
 #include "services/store/allocator/added_ranges.h"
 #include "services/store/auth/roles.h"
 #include "services/store/errors/errors.h"
 #include "services/store/guards/rights.h"
+#include "services/store/guards/standing.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/pod_security.h"
 #include "services/store/kinds/pod_update.h"
 #include "services/store/kinds/warnings_of_routes.h"
 #include "services/store/operation/kind_context.h"
 #include "services/store/operation/kind_form.h"
+#include "services/store/releases/admission.h"
 #include "services/store/subscriptions/rights.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/stages.h"
@@ -106,9 +110,16 @@ Status admit_by_subresource(Scope& s, Draft* draft) {
 }
 
 ObjectWrite object_write(const Scope& s, Draft* draft) {
-  return {draft->kind,          draft->ns,      draft->name,       draft->old,
-          draft->now,           s.caller.actor, s.caller.identity, s.caller.impersonator,
-          s.tx->next_revision()};
+  return {draft->kind,
+          draft->ns,
+          draft->name,
+          draft->old,
+          draft->now,
+          s.caller.actor,
+          s.caller.identity,
+          s.caller.impersonator,
+          s.tx->next_revision(),
+          s.caller.delegation ? &s.caller.delegation->recorded() : nullptr};
 }
 
 }  // namespace
@@ -250,11 +261,37 @@ Step check_subscription(Scope& s, Draft* draft) {
   return admit_for_subscriptions(object_write(s, draft), s.env.authorizer, s.env.roles, s.view());
 }
 
-Step check_guard(Scope& s, Draft* draft) {
-  if (*draft->kind != guards::kind()) return {};
-  return admit_guard({object_write(s, draft), s.op.verb(), s.subresource, draft->proposed,
-                      s.env.request_start, s.env.ports.clock.wall_seconds()},
-                     s.env.authorizer, s.env.roles, s.view());
+Step check_delegator(Scope& s, Draft* draft) {
+  const schema::KindInfo& kind = *draft->kind;
+  if (kind != guards::kind() && kind != guards::standing_kind() && kind != releasing::kind())
+    return {};
+  const DelegatorWrite write{object_write(s, draft),
+                             s.op.verb(),
+                             s.subresource,
+                             draft->proposed,
+                             s.env.request_start,
+                             s.env.ports.clock.wall_seconds(),
+                             s.origin,
+                             s.caller.delegation};
+  if (kind == releasing::kind()) return admit_release(write, s.view());
+  if (kind == guards::kind()) return admit_guard(write, s.env.authorizer, s.env.roles, s.view());
+  return admit_standing_guard(write, s.env.authorizer, s.env.roles, s.view());
+}
+
+Step check_reverted_values(Scope& s, Draft* draft) {
+  if (!s.subresource.empty() || !guards::is_revertible(*draft->kind) ||
+      s.env.lookups.in(s.view(), guards::standing_kind(), draft->ns).empty())
+    return {};
+  const bool deletes = draft->type == ChangeType::kDeleted;
+  return refuse_reverted_values(
+      {.write = object_write(s, draft),
+       .before = draft->before ? draft->before.object(*draft->kind) : Object(),
+       .after = deletes ? Object() : Object::trusted(*draft->kind, Payload(draft->bytes, nullptr)),
+       .manager = text_of(s.op.field_manager()),
+       .dry_run = s.dry_run,
+       .delegation = s.caller.delegation},
+      s.env.lookups.in(s.view(), guards::kind(), draft->ns), s.env.authorizer, s.env.roles,
+      s.view());
 }
 
 Step add_warnings(Scope& s, Draft* draft) {

@@ -28,7 +28,10 @@ Step check_image_folder(Scope& s, Draft* draft);
 // kInvalid: the list of added Pod ranges can't change in this way.
 Step check_pod_ranges(Scope& s, Draft* draft);
 Step check_subscription(Scope& s, Draft* draft);
-Step check_guard(Scope& s, Draft* draft);
+// For Guards, StandingGuards and Releases, which act with the rights of their writers.
+Step check_delegator(Scope& s, Draft* draft);
+// kForbidden: the write brings back what a standing guard has reverted. Needs the encoded object.
+Step check_reverted_values(Scope& s, Draft* draft);
 Step add_warnings(Scope& s, Draft* draft);
 
 // ---- approval.cc, token_secret.cc ----

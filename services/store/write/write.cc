@@ -114,7 +114,7 @@ constexpr WriteStage kWriteStages[] = {
     {record_owners, kIfProposed},
     {check_pod_ranges, kIfUpdated},
     {check_subscription, kIfProposed},
-    {check_guard, kAlways},
+    {check_delegator, kAlways},
     {check_moves, kAlways},
     {check_snapshots, kAlways},
     {check_signers, kIfProposed},
@@ -134,6 +134,7 @@ constexpr WriteStage kWriteStages[] = {
     {check_confined, kIfChanged},
     {check_node_restriction, kIfChanged},
     {check_guest_pods, kIfChanged},
+    {check_reverted_values, kIfChanged},
     {ask_subscribers, kIfChanged},   // admission: subscribers without a phase
     {validate_object, kIfProposed},  // admission: policies, webhooks, subscribers
     {charge_quotas, kIfChanged},

@@ -158,6 +158,8 @@ const std::map<std::string, const char*> kExcluded = {
     {"addresssets", "a controller derives them"},
     {"loadbalanceraddresses", "a controller assigns them"},
     {"guards", "they belong to their command"},
+    {"releases", "they belong to their command"},
+    {"stagedmanifests", "they belong to their Release"},
     {"revocations", "they are permanent"},
     {"pushedimages", "no undo reverts a push"},
     {"volumemoves", "no undo reverts or repeats a move"},

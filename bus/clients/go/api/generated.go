@@ -75,7 +75,10 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "problems", "Problem", true, "problem", (*Problem)(nil)},
 	{"kubus.io", "v1", "pushedimages", "PushedImage", true, "pushedimage", (*PushedImage)(nil)},
 	{"kubus.io", "v1", "queues", "Queue", true, "queue", (*Queue)(nil)},
+	{"kubus.io", "v1", "releases", "Release", true, "release", (*Release)(nil)},
 	{"kubus.io", "v1", "revocations", "Revocation", false, "revocation", (*Revocation)(nil)},
+	{"kubus.io", "v1", "stagedmanifests", "StagedManifest", true, "stagedmanifest", (*StagedManifest)(nil)},
+	{"kubus.io", "v1", "standingguards", "StandingGuard", true, "standingguard", (*StandingGuard)(nil)},
 	{"kubus.io", "v1", "subscriptions", "Subscription", true, "subscription", (*Subscription)(nil)},
 	{"kubus.io", "v1", "users", "User", false, "user", (*User)(nil)},
 	{"kubus.io", "v1", "volumemoves", "VolumeMove", true, "volumemove", (*VolumeMove)(nil)},
@@ -3631,10 +3634,11 @@ type Guard struct {
 func (o *Guard) Meta() *ObjectMeta { return &o.Metadata }
 
 type GuardSpec struct {
-	WatchSeconds   int32     `json:"watchSeconds,omitempty" fb:"0"`
-	ConfirmSeconds int32     `json:"confirmSeconds,omitempty" fb:"1"`
-	Canary         bool      `json:"canary,omitempty" fb:"2"`
-	TestRequests   *TestPlan `json:"testRequests,omitempty" fb:"3"`
+	WatchSeconds   int32           `json:"watchSeconds,omitempty" fb:"0"`
+	ConfirmSeconds int32           `json:"confirmSeconds,omitempty" fb:"1"`
+	Canary         bool            `json:"canary,omitempty" fb:"2"`
+	TestRequests   *TestPlan       `json:"testRequests,omitempty" fb:"3"`
+	Release        *GuardedRelease `json:"release,omitempty" fb:"4"`
 }
 
 type GuardStatus struct {
@@ -3665,6 +3669,43 @@ type GuardedObject struct {
 	Name     string `json:"name,omitempty" fb:"0"`
 	Revision int64  `json:"revision,omitempty" fb:"1"`
 	Note     string `json:"note,omitempty" fb:"2"`
+}
+
+type GuardedRelease struct {
+	StandingGuard string            `json:"standingGuard,omitempty" fb:"0"`
+	Revisions     []int64           `json:"revisions,omitempty" fb:"1"`
+	Revertible    []int64           `json:"revertible,omitempty" fb:"2"`
+	Exemption     string            `json:"exemption,omitempty" fb:"3"`
+	Contents      []ReleasedContent `json:"contents,omitempty" fb:"4"`
+}
+
+type ReleasedContent struct {
+	Group    string `json:"group,omitempty" fb:"0"`
+	Resource string `json:"resource,omitempty" fb:"1"`
+	Name     string `json:"name,omitempty" fb:"2"`
+	Before   string `json:"before,omitempty" fb:"3"`
+	After    string `json:"after,omitempty" fb:"4"`
+}
+
+type StandingGuard struct {
+	TypeMeta
+	Metadata ObjectMeta          `json:"metadata" fb:"0"`
+	Spec     StandingGuardSpec   `json:"spec" fb:"1"`
+	Status   StandingGuardStatus `json:"status" fb:"2"`
+}
+
+func (o *StandingGuard) Meta() *ObjectMeta { return &o.Metadata }
+
+type StandingGuardSpec struct {
+	Application  string `json:"application,omitempty" fb:"0"`
+	WatchSeconds int32  `json:"watchSeconds,omitempty" fb:"1"`
+}
+
+type StandingGuardStatus struct {
+	Writer   *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
+	State    string              `json:"state,omitempty" fb:"1"`
+	Message  string              `json:"message,omitempty" fb:"2"`
+	Position int64               `json:"position,omitempty" fb:"3"`
 }
 
 type TestBaseline struct {
@@ -4276,6 +4317,63 @@ type RbacSubject struct {
 	APIGroup  string `json:"apiGroup,omitempty" fb:"1"`
 	Name      string `json:"name" fb:"2"`
 	Namespace string `json:"namespace,omitempty" fb:"3"`
+}
+
+type Release struct {
+	TypeMeta
+	Metadata ObjectMeta    `json:"metadata" fb:"0"`
+	Spec     ReleaseSpec   `json:"spec" fb:"1"`
+	Status   ReleaseStatus `json:"status" fb:"2"`
+}
+
+func (o *Release) Meta() *ObjectMeta { return &o.Metadata }
+
+type ReleaseSpec struct {
+	Applications []string      `json:"applications,omitempty" fb:"0"`
+	Commit       string        `json:"commit,omitempty" fb:"1"`
+	Steps        []ReleaseStep `json:"steps,omitempty" fb:"2"`
+	Staged       []StagedPart  `json:"staged,omitempty" fb:"3"`
+	PlannedAt    int64         `json:"plannedAt,omitempty" fb:"4"`
+	Cancelled    bool          `json:"cancelled,omitempty" fb:"5"`
+}
+
+type ReleaseStatus struct {
+	Writer        *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
+	Source        string              `json:"source,omitempty" fb:"1"`
+	Command       string              `json:"command,omitempty" fb:"2"`
+	Phase         string              `json:"phase,omitempty" fb:"3"`
+	Reason        string              `json:"reason,omitempty" fb:"4"`
+	Message       string              `json:"message,omitempty" fb:"5"`
+	Done          int32               `json:"done,omitempty" fb:"6"`
+	WaitingSince  *time.Time          `json:"waitingSince,omitempty" fb:"7"`
+	Yields        bool                `json:"yields,omitempty" fb:"8"`
+	FirstRevision int64               `json:"firstRevision,omitempty" fb:"9"`
+	LastRevision  int64               `json:"lastRevision,omitempty" fb:"10"`
+	Snapshots     []string            `json:"snapshots,omitempty" fb:"11"`
+	Jobs          []string            `json:"jobs,omitempty" fb:"12"`
+	Guard         string              `json:"guard,omitempty" fb:"13"`
+	EndTime       *time.Time          `json:"endTime,omitempty" fb:"14"`
+	SubmittedAt   int64               `json:"submittedAt,omitempty" fb:"15"`
+}
+
+type ReleaseStep struct {
+	Action  string `json:"action,omitempty" fb:"0"`
+	Subject string `json:"subject,omitempty" fb:"1"`
+}
+
+type StagedManifest struct {
+	TypeMeta
+	Metadata ObjectMeta `json:"metadata" fb:"0"`
+	Data     []byte     `json:"data,omitempty" fb:"1"`
+	Salt     string     `json:"salt,omitempty" fb:"2"`
+}
+
+func (o *StagedManifest) Meta() *ObjectMeta { return &o.Metadata }
+
+type StagedPart struct {
+	Name   string `json:"name,omitempty" fb:"0"`
+	UID    string `json:"uid,omitempty" fb:"1"`
+	Digest string `json:"digest,omitempty" fb:"2"`
 }
 
 type AllocatedDeviceStatus struct {

@@ -37,12 +37,9 @@ inline bool has_ended(std::string_view state) {
   return state == kKept || state == kReverted || state == kFailed;
 }
 
-// The store runs a request of kActor that has this source with the rights of the Guard's writer.
-// Its events have that source too, and the writer as their user.
+// Starts the source of a request that runs with the rights of a Guard's writer (delegation.h). Its
+// events have that source too, and the writer as their user.
 inline constexpr std::string_view kSourcePrefix = "guard ";
-inline std::string source_of(const ObjectKey& guard) {
-  return std::string(kSourcePrefix) + guard.ns + "/" + guard.name;
-}
 
 // Returns the Guard for which a request was sent, if any.
 inline std::optional<ObjectKey> guard_behind(std::string_view actor, std::string_view source) {

@@ -39,6 +39,8 @@ inline constexpr const char* kWaitsForRevert = " is being reverted by volumereve
 inline constexpr std::string_view kHasNoSnapshots = "has no snapshots";
 // Of a Release snapshot and of the Guard that follows it: a part of their command's request ids.
 inline constexpr std::string_view kBeforeCommand = "kubus.io/snapshot-for";
+// Of such a snapshot, if the tries before its command have failed: that mark of the first one.
+inline constexpr std::string_view kFirstTry = "kubus.io/first-try";
 // The field manager that creates those snapshots.
 inline constexpr const char* kReleaseManager = "kubus-snapshot";
 // For each claim.
@@ -98,6 +100,11 @@ const schema::KindInfo& revert_kind();
 // The object may have any kind.
 inline bool is_automatic_snapshot(const Object& object) {
   return object.kind() == kind() && is_automatic(Snapshot(object).reason);
+}
+
+// Returns what the snapshots of a command and of its failed earlier tries have in common.
+inline std::string_view first_try_of(const Object& snapshot) {
+  return snapshot.annotation(kFirstTry).value_or(snapshot.annotation(kBeforeCommand).value_or(""));
 }
 
 // Returns the start of a generated name for an object about the claim, such as "data-".

@@ -476,9 +476,14 @@ export interface SupportedFeature { name: string }
 export interface TLSConfig { validation?: FrontendTLSValidation }
 export interface TLSPortConfig { port: number; tls?: TLSConfig }
 export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
-export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean; testRequests?: TestPlan }
+export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean; testRequests?: TestPlan; release?: GuardedRelease }
 export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string>; waitsFor?: string; successor?: string; rule?: string; partial?: boolean; onlyClaimsLeft?: boolean }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
+export interface GuardedRelease { standingGuard?: string; revisions?: Array<number>; revertible?: Array<number>; exemption?: string; contents?: Array<ReleasedContent> }
+export interface ReleasedContent { group?: string; resource?: string; name?: string; before?: string; after?: string }
+export interface StandingGuard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: StandingGuardSpec; status: StandingGuardStatus }
+export interface StandingGuardSpec { application?: string; watchSeconds?: number }
+export interface StandingGuardStatus { writer?: SubscriptionWriter; state?: string; message?: string; position?: number }
 export interface TestBaseline { target?: TestTarget; sent?: number; answered?: number; succeeded?: number }
 export interface TestPath { host?: string; path?: string; text?: string }
 export interface TestPlan { paths?: Array<TestPath>; baselines?: Array<TestBaseline> }
@@ -563,6 +568,12 @@ export interface Role { apiVersion: string; kind: string; metadata: ObjectMeta; 
 export interface RoleBinding { apiVersion: string; kind: string; metadata: ObjectMeta; subjects?: Array<RbacSubject>; roleRef: RoleRef }
 export interface RoleRef { apiGroup: string; kind: string; name: string }
 export interface RbacSubject { kind: string; apiGroup?: string; name: string; namespace?: string }
+export interface Release { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ReleaseSpec; status: ReleaseStatus }
+export interface ReleaseSpec { applications?: Array<string>; commit?: string; steps?: Array<ReleaseStep>; staged?: Array<StagedPart>; plannedAt?: number; cancelled?: boolean }
+export interface ReleaseStatus { writer?: SubscriptionWriter; source?: string; command?: string; phase?: string; reason?: string; message?: string; done?: number; waitingSince?: string; yields?: boolean; firstRevision?: number; lastRevision?: number; snapshots?: Array<string>; jobs?: Array<string>; guard?: string; endTime?: string; submittedAt?: number }
+export interface ReleaseStep { action?: string; subject?: string }
+export interface StagedManifest { apiVersion: string; kind: string; metadata: ObjectMeta; data?: string; salt?: string }
+export interface StagedPart { name?: string; uid?: string; digest?: string }
 export interface AllocatedDeviceStatus { driver: string; pool: string; device: string; shareID?: string; conditions?: Array<Condition>; data?: unknown; networkData?: NetworkDeviceData }
 export interface AllocationResult { devices: DeviceAllocationResult; nodeSelector?: NodeSelector; allocationTimestamp?: string }
 export interface CELDeviceSelector { expression: string }
@@ -1143,9 +1154,14 @@ export const layouts = {
   TLSConfig: '0:validation:FrontendTLSValidation',
   TLSPortConfig: '0:port:i32:0 1:tls:TLSConfig',
   Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
-  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool 3:testRequests:TestPlan',
+  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool 3:testRequests:TestPlan 4:release:GuardedRelease',
   GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string 16:waitsFor:string 17:successor:string 18:rule:string 19:partial:bool 20:onlyClaimsLeft:bool',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
+  GuardedRelease: '0:standingGuard:string 1:revisions:*i64 2:revertible:*i64 3:exemption:string 4:contents:*ReleasedContent',
+  ReleasedContent: '0:group:string 1:resource:string 2:name:string 3:before:string 4:after:string',
+  StandingGuard: '0:metadata:ObjectMeta:0 1:spec:StandingGuardSpec:0 2:status:StandingGuardStatus:0',
+  StandingGuardSpec: '0:application:string 1:watchSeconds:i32',
+  StandingGuardStatus: '0:writer:SubscriptionWriter 1:state:string 2:message:string 3:position:i64',
   TestBaseline: '0:target:TestTarget 1:sent:i32 2:answered:i32 3:succeeded:i32',
   TestPath: '0:host:string 1:path:string 2:text:string',
   TestPlan: '0:paths:*TestPath 1:baselines:*TestBaseline',
@@ -1230,6 +1246,12 @@ export const layouts = {
   RoleBinding: '0:metadata:ObjectMeta:0 1:subjects:*RbacSubject 2:roleRef:RoleRef:0',
   RoleRef: '0:apiGroup:string:0 1:kind:string:0 2:name:string:0',
   RbacSubject: '0:kind:string:0 1:apiGroup:string 2:name:string:0 3:namespace:string',
+  Release: '0:metadata:ObjectMeta:0 1:spec:ReleaseSpec:0 2:status:ReleaseStatus:0',
+  ReleaseSpec: '0:applications:*string 1:commit:string 2:steps:*ReleaseStep 3:staged:*StagedPart 4:plannedAt:i64 5:cancelled:bool',
+  ReleaseStatus: '0:writer:SubscriptionWriter 1:source:string 2:command:string 3:phase:string 4:reason:string 5:message:string 6:done:i32 7:waitingSince:time 8:yields:bool 9:firstRevision:i64 10:lastRevision:i64 11:snapshots:*string 12:jobs:*string 13:guard:string 14:endTime:time 15:submittedAt:i64',
+  ReleaseStep: '0:action:string 1:subject:string',
+  StagedManifest: '0:metadata:ObjectMeta:0 1:data:bytes 2:salt:string',
+  StagedPart: '0:name:string 1:uid:string 2:digest:string',
   AllocatedDeviceStatus: '0:driver:string:0 1:pool:string:0 2:device:string:0 3:shareID:string 4:conditions:*Condition 5:data:json 6:networkData:NetworkDeviceData',
   AllocationResult: '0:devices:DeviceAllocationResult:0 1:nodeSelector:NodeSelector 2:allocationTimestamp:time',
   CELDeviceSelector: '0:expression:string:0',
@@ -1452,8 +1474,14 @@ export interface Resources {
   'pushedimages.kubus.io': PushedImage;
   'queues': Queue;
   'queues.kubus.io': Queue;
+  'releases': Release;
+  'releases.kubus.io': Release;
   'revocations': Revocation;
   'revocations.kubus.io': Revocation;
+  'stagedmanifests': StagedManifest;
+  'stagedmanifests.kubus.io': StagedManifest;
+  'standingguards': StandingGuard;
+  'standingguards.kubus.io': StandingGuard;
   'subscriptions': Subscription;
   'subscriptions.kubus.io': Subscription;
   'users': User;
@@ -1585,7 +1613,10 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "problems", "Problem", "kubus.io/v1", true, "Problem", ["problem"]],
   ["kubus.io", "pushedimages", "PushedImage", "kubus.io/v1", true, "PushedImage", ["pushedimage"]],
   ["kubus.io", "queues", "Queue", "kubus.io/v1", true, "Queue", ["queue"]],
+  ["kubus.io", "releases", "Release", "kubus.io/v1", true, "Release", ["release"]],
   ["kubus.io", "revocations", "Revocation", "kubus.io/v1", false, "Revocation", ["revocation"]],
+  ["kubus.io", "stagedmanifests", "StagedManifest", "kubus.io/v1", true, "StagedManifest", ["stagedmanifest"]],
+  ["kubus.io", "standingguards", "StandingGuard", "kubus.io/v1", true, "StandingGuard", ["standingguard"]],
   ["kubus.io", "subscriptions", "Subscription", "kubus.io/v1", true, "Subscription", ["subscription"]],
   ["kubus.io", "users", "User", "kubus.io/v1", false, "User", ["user"]],
   ["kubus.io", "volumemoves", "VolumeMove", "kubus.io/v1", true, "VolumeMove", ["volumemove"]],
