@@ -1,5 +1,5 @@
 component(controllers_testing SRCS testing/workloads.cc DEPS kubus_controllers kubus_bus_kit_testing GTest::gtest)
 compile_as_test(kubus_controllers_testing)
 component(controllers
-  DEPS kubus_balancing kubus_machine_ports kubus_rollouts kubus_bus kubus_bus_host kubus_bus_kit kubus_calls kubus_codec kubus_object kubus_selectors kubus_schema_api kubus_cron kubus_diagnosis kubus_node kubus_node_settings kubus_pki kubus_placement kubus_pods kubus_policy kubus_pushed kubus_requests kubus_storage kubus_subscription_filter kubus_undo kubus_usage kubus_verdict Boost::json
+  DEPS kubus_balancing kubus_guards kubus_releasing kubus_machine_ports kubus_rollouts kubus_bus kubus_bus_host kubus_bus_kit kubus_calls kubus_codec kubus_object kubus_selectors kubus_schema_api kubus_cron kubus_diagnosis kubus_node kubus_node_settings kubus_pki kubus_placement kubus_pods kubus_policy kubus_pushed kubus_requests kubus_storage kubus_subscription_filter kubus_undo kubus_usage kubus_verdict Boost::json
   TEST_DEPS kubus_controllers_testing)

@@ -41,6 +41,8 @@
   X(problems)                \
   X(pulse)                   \
   X(guard)                   \
+  X(standingguard)           \
+  X(release)                 \
   X(disruption)
 
 namespace kubus::controllers {

@@ -3,6 +3,7 @@ add_subdirectory(checkers)
 add_subdirectory(plan)
 add_subdirectory(pools)
 add_subdirectory(releases)
+add_subdirectory(runs)
 component(sim_exchange SRCS cluster/exchange.cc cluster/webhook_server.cc DEPS kubus_gateway)
 component(sim_variety SRCS workload/variety.cc DEPS kubus_bus Boost::json)
 component(sim

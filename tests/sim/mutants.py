@@ -127,4 +127,12 @@ MUTANTS = [
      "    busy = std::max(busy, pod.ending_until);\n", ""),
     ("leaves a bad release in a workload with OnDelete", "services/controllers/guards/decide.cc", "releases", 200,
      "    out.failing = verdict.workloads;\n", ""),
+    ("admits a Release beside one that is at work", "services/store/releases/admission.cc", "runs", 60,
+     "if (releasing::is_at_work(other))", "if (false)"),
+    ("counts a power cut against the time of a Release", "services/controllers/releases/round.cc", "runs", 60,
+     "std::max(created, ports.leading_since)", "created"),
+    ("records a step of a Release before it is done", "services/history/releasing/steps.cc", "runs", 60,
+     "    request.id = kit::id_in_group(aside ?", "    (void)keep(next);\n    request.id = kit::id_in_group(aside ?"),
+    ("returns to the snapshot of a second try", "services/history/releasing/snapshots.cc", "runs", 60,
+     "return std::string(snapshots::first_try_of(one));", "break;"),
 ]

@@ -166,6 +166,10 @@ Decision decide(const Guard& guard, const Succession& later, const Observation& 
   status.rule = verdict.rule;
   if (bad && (later.is_void() || (!verdict.workloads.empty() && !is_taken))) {
     status.problem = seen.subject;
+    if (guard.release && guard.release->exemption) {
+      return entering(status, State::kFailed, Reason::kProblem,
+                      text::exempted(sentence, *guard.release->exemption), seen.now);
+    }
     Decision out = entering(status, State::kReverting, Reason::kProblem, "", seen.now);
     out.because = sentence;
     out.failing = verdict.workloads;

@@ -42,7 +42,7 @@ class Reversion {
       : order_(order), stored_(*stored), status_(order.decision.status) {}
 
   Status run() {
-    auto plan = inquiry::plan_undo_of(stored_.writer, order_.command.changes,
+    auto plan = inquiry::plan_undo_of(stored_.writer, changes_to_undo(),
                                       std::bind_front(&Reversion::review, this));
     if (!plan) return plan.error();
     bool patches_refuse = edited_reviewers_refuse(*plan);
@@ -87,12 +87,38 @@ class Reversion {
   }
 
  private:
+  // Returns nullopt unless it is the Guard of a standing guard.
+  std::optional<std::set<ObjectKey>> revertible() const {
+    const std::optional<guards::GuardedRelease>& release = stored_.guard.release;
+    if (!release) return std::nullopt;
+    std::set<ObjectKey> out;
+    for (const kit::EventView& change : order_.command.changes) {
+      if (std::ranges::binary_search(release->revertible, change.revision().value()))
+        out.insert(verdict::key_of_change(change));
+    }
+    return out;
+  }
+
+  // Without their readers, new Jobs and new configuration have no effect. Their tool would only
+  // create them again.
+  inquiry::Events changes_to_undo() const {
+    inquiry::Events out = order_.command.changes;
+    const auto allowed = revertible();
+    std::erase_if(out, [&](const kit::EventView& change) {
+      const ObjectKey key = verdict::key_of_change(change);
+      const std::string_view resource = key.kind->builtin_resource();
+      const bool is_idle = resource == "jobs" || resource == "configmaps" || resource == "secrets";
+      return allowed && !allowed->contains(key) && is_idle && order_.command.has_created(key);
+    });
+    return out;
+  }
+
   Status review(std::vector<UndoStep>* steps) {
     auto dependents = order_.dependents();
     if (!dependents) return dependents.error();
     return spare({stored_.writer, stored_.cluster, stored_.guard.key, order_.command.changes,
                   order_.command.watched, *std::move(dependents), order_.succession,
-                  order_.decision.only, status_.reason == Reason::kNotConfirmed},
+                  order_.decision.only, status_.reason == Reason::kNotConfirmed, revertible()},
                  steps);
   }
 

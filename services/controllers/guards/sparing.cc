@@ -42,7 +42,8 @@ constexpr std::string_view kChangedSince = "somebody has changed it since",
                                "it reads configuration that another guarded command has changed",
                            kBuiltOn = "a later guarded command has built on it",
                            kScaledSince = "its replicas, because they were changed since",
-                           kFieldsRefused = "a field that can't return";
+                           kFieldsRefused = "a field that can't return",
+                           kNotStanding = "a standing guard doesn't revert such a change";
 constexpr std::string_view kReplicas = "spec.replicas";
 
 class Sparer {
@@ -56,6 +57,9 @@ class Sparer {
 
   Status run() {
     for (UndoStep& step : steps_) {
+      if (in_.revertible && !in_.revertible->contains(step.key) &&
+          step.action != SparedAction::kNothing)
+        leave(&step, kNotStanding);
       if (std::erase(step.conflicts, kReplicas) > 0) leave_field(&step, "replicas", kScaledSince);
       if (Status s = check_later_changes(&step); !s) return s;
       if (!step.conflicts.empty()) leave(&step, kChangedSince);
@@ -170,16 +174,13 @@ class Sparer {
   // Whether the event belongs to a later guarded command that has been reverted, or to that revert.
   bool is_taken_back(const kit::EventView& event, const std::optional<ObjectKey>& guard) const {
     return std::ranges::any_of(in_.succession.reverted, [&](const auto& one) {
-      uint64_t revision = event.revision().value();
-      return guard == one.first || (revision >= one.second.first && revision <= one.second.second);
+      return guard == one.first || std::ranges::binary_search(one.second, event.revision().value());
     });
   }
 
   bool is_guarded(const kit::EventView& event) const {
     return std::ranges::any_of(in_.dependents, [&](const Object& guard) {
-      if (guard.kind() != guards::kind()) return false;
-      const Guard other = read_guard(guard);
-      return event.revision() >= other.first && event.revision() <= other.last;
+      return guard.kind() == guards::kind() && read_guard(guard).covers(event.revision());
     });
   }
 
@@ -367,10 +368,10 @@ Status spare(const SparingInput& input, std::vector<UndoStep>* steps) {
 }
 
 bool is_sparing_note(std::string_view note) {
-  return std::ranges::count(
-             std::array{kChangedSince, kHoldsData, kTakesClaim, kScalesClaims, kTakesOthers,
-                        kTakesGuard, kInUse, kUsesLeft, kBuiltOn, kScaledSince, kFieldsRefused},
-             note) > 0;
+  return std::ranges::count(std::array{kChangedSince, kHoldsData, kTakesClaim, kScalesClaims,
+                                       kTakesOthers, kTakesGuard, kInUse, kUsesLeft, kBuiltOn,
+                                       kScaledSince, kFieldsRefused, kNotStanding},
+                            note) > 0;
 }
 
 }  // namespace kubus::controllers::guard

@@ -1,6 +1,8 @@
 // Removes from an undo what nobody has asked an unattended revert to destroy.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -19,7 +21,8 @@ struct SparingInput {
   const Succession& succession;
   // If a later command has built on the rest: the workloads that return, with what they name.
   const std::set<ObjectKey>& only;
-  bool unconfirmed = false;  // that is why it reverts
+  bool unconfirmed = false;                            // that is why it reverts
+  std::optional<std::set<ObjectKey>> revertible = {};  // by a standing guard
 };
 
 // Turns into lost steps those that would overwrite a later change, or that would delete a claim,

@@ -140,6 +140,18 @@ void GuardStatus::enter(State next, Reason why, std::string text, int64_t now) {
   if (has_ended() && end_time == 0) end_time = now;
 }
 
+std::vector<uint64_t> Guard::revisions() const {
+  if (release) return release->revisions;
+  std::vector<uint64_t> out;
+  for (uint64_t at = first.value(); first && at <= last.value(); ++at) out.push_back(at);
+  return out;
+}
+
+bool Guard::covers(Revision revision) const {
+  return revision >= first && revision <= last &&
+         (!release || std::ranges::binary_search(release->revisions, revision.value()));
+}
+
 Entry Guard::entry_for(const ObjectKey& other, Revision revision, std::string note) const {
   Entry out{"", revision, std::move(note)};
   if (other.ns == key.ns && other.kind->owns_name() && !other.kind->confidential &&
@@ -166,6 +178,7 @@ Guard read_guard(const Object& object) {
   out.confirmed = status->confirm_time().has_value();
   if (!out.confirmed) out.confirm_by = status->confirm_by().value_or(0);
   out.status = status_from(*status);
+  out.release = guards::release_of(object);
   return out;
 }
 

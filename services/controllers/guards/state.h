@@ -9,6 +9,7 @@
 
 #include "bus/ports/ports.h"
 #include "schemas/lib/object.h"
+#include "services/common/kinds/guards/standing.h"
 
 namespace kubus::controllers::guard {
 
@@ -80,7 +81,11 @@ struct Guard {
   int64_t confirm_by = 0;  // 0 after a confirmation
   bool confirmed = false, deleted = false, canary = false;
   GuardStatus status;
+  std::optional<guards::GuardedRelease> release = {};  // if a standing guard has created it
 
+  // Returns the revisions of the changes that it judges, in order.
+  std::vector<uint64_t> revisions() const;
+  bool covers(Revision revision) const;
   // Leaves out the name unless the usual roles let a reader of the Guard read the object.
   Entry entry_for(const ObjectKey& other, Revision revision, std::string note = "") const;
 };

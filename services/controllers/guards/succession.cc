@@ -1,7 +1,7 @@
 #include "services/controllers/guards/succession.h"
 
 #include <algorithm>
-#include <numeric>
+#include <span>
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -45,13 +45,12 @@ Result<std::set<ObjectKey>> reach_of(inquiry::Source& cluster, const Guard& guar
 }  // namespace
 
 Result<inquiry::Events> command_of(inquiry::Source& source, const Guard& guard) {
-  constexpr uint64_t kPerRead = 100;  // always fit into a page
+  constexpr size_t kPerRead = 100;  // always fit into a page
   inquiry::Events out;
-  uint64_t last = guard.last.value();
-  for (uint64_t at = guard.first.value(); at <= last; at += kPerRead) {
-    std::vector<uint64_t> revisions(std::min(kPerRead, last - at + 1));
-    std::iota(revisions.begin(), revisions.end(), at);
-    auto events = inquiry::trace(source, revisions, {});
+  const std::vector<uint64_t> all = guard.revisions();
+  for (size_t at = 0; at < all.size(); at += kPerRead) {
+    const auto page = std::span(all).subspan(at, std::min(kPerRead, all.size() - at));
+    auto events = inquiry::trace(source, {page.begin(), page.end()}, {});
     if (!events) return events;
     std::ranges::copy_if(*events, std::back_inserter(out),
                          [](const kit::EventView& e) { return text_of(e->actor()) != "store"; });
@@ -100,7 +99,7 @@ Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<
     if (examined_.contains(uid)) continue;
     const Guard other = read_guard(object);
     Result<std::set<ObjectKey>> reach = std::set<ObjectKey>();
-    if (other.writer == own.writer && other.watch_until != 0 && other.first > own.last)
+    if (other.writer == own.writer && other.watch_until != 0 && other.last > own.last)
       reach = reach_of(cluster, other);
     if (!reach) return reach.error();
     examined_.insert(uid);
@@ -117,7 +116,7 @@ Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<
     if (!status.has_ended() && std::ranges::count(guards, uid, &Object::uid) > 0) {
       out.running = other.key.ns == own.key.ns ? other.key.name : "";
     } else if (status.state == State::kReverted && (!status.partial || status.only_claims_left)) {
-      out.reverted[other.key] = {other.first.value(), other.last.value()};
+      out.reverted[other.key] = other.revisions();
     } else {
       out.stay = true;
     }

@@ -19,7 +19,7 @@ struct Succession : verdict::LaterReleases {
   std::optional<std::string> running;
   // Those that have reverted all but new claims, with their revisions. They count as if they had
   // never run.
-  std::map<ObjectKey, std::pair<uint64_t, uint64_t>> reverted;
+  std::map<ObjectKey, std::vector<uint64_t>> reverted;
 
   bool is_void() const { return !running && !stay; }
 };

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <string>
 
 #include "services/common/kinds/storage/snapshots.h"
@@ -39,6 +40,18 @@ inline std::string fault(const GuardStatus& status) {
 inline std::string failure(const GuardStatus& status, std::string_view why) {
   return fmt::format("{}, so {} stay", why,
                      status.state == State::kReverting ? "some or all changes" : "the changes");
+}
+
+// For a bad verdict that only causes an alert.
+inline std::string exempted(const std::string& fault, guards::Exemption exemption) {
+  constexpr std::array kReasons{
+      "a standing guard doesn't delete a first installation",
+      "a standing guard doesn't revert a Secret alone, whose old value may no longer be valid",
+      "a standing guard reverts only workloads, their configuration and their routes",
+      "an administrator has made them, and the writer of the standing guard is none",
+      "a person has allowed these values"};
+  return fmt::format("{}. The changes stay, because {}", fault,
+                     kReasons.at(static_cast<size_t>(exemption)));
 }
 
 // `later` "": in another namespace.

@@ -60,17 +60,13 @@ bool is_passing(const Error& error) {
          error.code == Code::kTooManyRequests;
 }
 
-WriterSource::WriterSource(inquiry::Source& cluster, const ObjectKey& guard)
-    : cluster_(cluster), source_(guards::source_of(guard)) {}
-
 Result<kit::Answer> WriterSource::call(wire::RequestT request) {
-  request.source = source_;
   // The undo's manager would give the field to those who apply, and their next apply would
   // remove it and restart the workload again.
   for (const auto& operation : request.operations) {
     if (is_restart(*operation)) operation->field_manager = kRestartManager;
   }
-  return cluster_.call(std::move(request));
+  return DelegatedSource::call(std::move(request));
 }
 
 bool Command::has_created(const ObjectKey& key) const {
@@ -121,8 +117,9 @@ Status begin_watch(const Command& command, StoredGuard* stored) {
   for (const auto& [key, watched] : command.watched) {
     if (key.kind->confidential) continue;
     add_entry(guard.entry_for(key, watched.revision), &status.watched);
-    // Each run of a Job reads the configuration.
-    if (!watched.configuration.empty() && !watched.gets_new_pods && key.kind->group != "batch")
+    // Each run of a Job reads the configuration. Another tool decides itself when to restart.
+    if (!guard.release && !watched.configuration.empty() && !watched.gets_new_pods &&
+        key.kind->group != "batch")
       restarts.push_back(key);
   }
   for (const std::string& resource : command.unlisted)

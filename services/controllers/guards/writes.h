@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "services/controllers/guards/state.h"
+#include "services/controllers/rounds.h"
 #include "services/history/verdict/watched.h"
 
 namespace kubus::controllers::guard {
@@ -16,16 +17,10 @@ bool is_outdated(const Error& error);
 bool is_passing(const Error& error);
 
 // Sends requests with the rights of a Guard's writer.
-class WriterSource : public inquiry::Source {
+class WriterSource : public DelegatedSource {
  public:
-  WriterSource(inquiry::Source& cluster, const ObjectKey& guard);
+  using DelegatedSource::DelegatedSource;
   Result<kit::Answer> call(wire::RequestT request) override;
-  const schema::Registry& kinds() const override { return cluster_.kinds(); }
-  int64_t now_ns() override { return cluster_.now_ns(); }
-
- private:
-  inquiry::Source& cluster_;
-  std::string source_;
 };
 
 // What a Guard covers.

@@ -13,6 +13,7 @@
 #include "schemas/lib/schema/late_kinds.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/guards/standing.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/common/kinds/subscriptions/problems.h"
 #include "services/controllers/problems/cached_view.h"
@@ -85,6 +86,7 @@ ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
   // By number, because a definition can take over a built-in kind.
   auto is_its_kind = [&](const schema::KindInfo* one) { return one->number == kind->number; };
   if (kind == nullptr || (!diagnosis::is_custom(*kind) && *kind != guards::kind() &&
+                          *kind != guards::standing_kind() &&
                           std::ranges::none_of(diagnosis::subject_kinds(), is_its_kind)))
     return problem.key();
   ObjectKey key{kind, std::string(problem.ns()), string_of(subject->name())};

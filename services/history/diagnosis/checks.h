@@ -54,6 +54,7 @@ Verdict check_settings(const Object& object);
 Verdict check_autoscaler(View& view, const Object& autoscaler);
 Verdict check_certificate(View& view, const Object& holder);
 Verdict check_subscription(View& view, const Object& subscription);
+Verdict check_standing_guard(const Object& standing);
 Verdict check_guard(View& view, const Object& guard);
 Verdict check_custom(View& view, const Object& object);
 Verdict check_deletion(View& view, const Object& object);

@@ -228,6 +228,7 @@ Verdict diagnose(View& view, const Object& subject) {
 Verdict diagnose_for_list(View& view, const Object& subject) {
   // Guards aren't among subject_kinds(): a revert is news for subscribers, but no present fault.
   if (subject.kind().builtin_name() == "Guard") return check_guard(view, subject);
+  if (subject.kind().builtin_name() == "StandingGuard") return check_standing_guard(subject);
   // The garbage collector deletes the parts of a workload that is gone.
   if (whole_kind(subject) && (!subject.terminating() || owner_of(view, subject))) return {};
   return completed(view, subject, check_kind(view, subject, false));

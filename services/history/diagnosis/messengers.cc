@@ -26,6 +26,14 @@ Verdict check_subscription(View& view, const Object& subscription) {
   return out;
 }
 
+Verdict check_standing_guard(const Object& standing) {
+  if (standing.field("status.state") != "Blocked") return {};
+  Finding out =
+      finding_of(standing, Reason::kGuardFailed, "It guards no release", creation_of(standing));
+  out.message = standing.field("status.message").value_or("");
+  return out;
+}
+
 Verdict check_guard(View& view, const Object& guard) {
   // Alertmanager by default waits 30 s before it passes an alert on.
   constexpr int64_t kReportSeconds = 60;
@@ -33,9 +41,15 @@ Verdict check_guard(View& view, const Object& guard) {
   if (status == nullptr) return {};
   const std::string_view state = text_of(status->state()), reason = text_of(status->reason());
   const bool failed = state == guards::kFailed && (reason == "Forbidden" || reason == "Error");
+  // Nobody follows the Guard of a standing guard, so only an alert tells that a bad release stays.
+  const bool leaves_fault = state == guards::kFailed && reason == "Problem" &&
+                            guard.field("spec.release.standingGuard").value_or("") != "";
   const int64_t end = status->end_time().value_or(0);
-  if ((state != guards::kReverted && !failed) || view.moment().reached(end + kReportSeconds))
+  if ((state != guards::kReverted && !failed && !leaves_fault) ||
+      view.moment().reached(end + kReportSeconds))
     return {};
+  if (leaves_fault)
+    return finding_of(guard, Reason::kGuardFailed, "A release fails, and it can't revert it", end);
   if (failed)
     return finding_of(guard, Reason::kGuardFailed, "It couldn't judge or revert a change", end);
   std::string impact = "It has reverted a change";

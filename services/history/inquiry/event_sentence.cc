@@ -73,7 +73,7 @@ class SentenceWriter {
   }
 
   Sentence write() && {
-    if (problem() || event_object() || guard_state()) return std::move(out_);
+    if (problem() || event_object() || reported_state()) return std::move(out_);
     if (event_->type() == wire::EventType::Added) {
       did("created");
     } else if (event_->type() == wire::EventType::Deleted) {
@@ -180,8 +180,10 @@ class SentenceWriter {
     return true;
   }
 
-  bool guard_state() {
-    if (resource_ != "guards" || text_of(event_->subresource()) != "status") return false;
+  bool reported_state() {
+    if ((resource_ != "guards" && event_.builtin_resource() != "releases") ||
+        text_of(event_->subresource()) != "status")
+      return false;
     json::value status = part("status");
     if (text_in(status, "message").empty()) return false;
     subject().words(" of ").value(

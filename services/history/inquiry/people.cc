@@ -13,6 +13,7 @@
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/delegation.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/subscriptions/problems.h"
@@ -78,6 +79,11 @@ Author author_of(const kit::EventView& event) {
   if (event->type() == wire::EventType::Added && event.builtin_resource() == "localsnapshots" &&
       text_of(event->manager()) == snapshots::kReleaseManager)
     return Author::kSystem;
+  // These only carry a command's changes to the cluster, which makes them in the author's name.
+  const std::string_view resource = event.builtin_resource();
+  if (resource == "stagedmanifests" ||
+      (resource == "releases" && event->type() == wire::EventType::Added))
+    return Author::kSystem;
   return author_of(text_of(event->actor()), text_of(event->user()));
 }
 
@@ -126,8 +132,8 @@ std::string author_name(std::string_view actor, std::string_view user) {
 
 std::string author_name(const kit::EventView& event) {
   std::string name = author_name(text_of(event->actor()), text_of(event->user()));
-  auto guard = guards::guard_behind(text_of(event->actor()), text_of(event->source()));
-  return guard ? fmt::format("{}'s guard/{}", name, printable(guard->name)) : name;
+  const auto guard = guards::delegator_of(text_of(event->actor()), text_of(event->source()));
+  return guard ? fmt::format("{}'s {}", name, typed_name(*guard->kind, guard->name)) : name;
 }
 
 bool has_author(const kit::EventView& event, std::string_view name) {
@@ -179,7 +185,11 @@ Routine routine_of(const kit::EventView& event) {
   std::string_view group = text_of(event->group()), resource = text_of(event->resource());
   if (resource == "events" && (group.empty() || group == "events.k8s.io"))
     return Routine::kEventObject;
-  if (resource == "lastoutputs" && group == "kubus.io") return Routine::kStatus;
+  if ((resource == "lastoutputs" || resource == "stagedmanifests") && group == "kubus.io")
+    return Routine::kStatus;
+  // Each status of a Release is one of its steps.
+  if (resource == "releases" && group == "kubus.io")
+    return event->type() == wire::EventType::Deleted ? Routine::kStatus : Routine::kNone;
   if (resource == "localsnapshots" && group == "kubus.io" && author_of(event) == Author::kSystem)
     return Routine::kStatus;
   if (event->type() != wire::EventType::Modified) return Routine::kNone;

@@ -8,6 +8,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/delegation.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/outline/asking.h"
@@ -55,6 +56,9 @@ bool continues(const Command& command, const kit::EventView& change) {
 class Grouping {
  public:
   void add(const kit::EventView& change) {
+    const auto sender = guards::delegator_of(text_of(change->actor()), text_of(change->source()));
+    if (sender && sender->kind->builtin_resource() == "standingguards")
+      return add_standing_write(change);
     auto guard = guards::guard_behind(text_of(change->actor()), text_of(change->source()));
     if (change.builtin_resource() == "guards" && change->type() != wire::EventType::Added)
       guard = object_of(change);
@@ -81,6 +85,17 @@ class Grouping {
   Command* latest(const Test& test) {
     auto found = std::find_if(commands_.rbegin(), commands_.rend(), test);
     return found == commands_.rend() ? nullptr : &*found;
+  }
+
+  // A standing guard creates a Guard afterwards, and names changes of the release as its causes.
+  void add_standing_write(const kit::EventView& write) {
+    if (write->type() != wire::EventType::Added) return;
+    for (const uint64_t cause : inquiry::causes_of(write)) {
+      Command* command = latest([&](const Command& one) { return one.includes(cause); });
+      if (command == nullptr) continue;
+      command->guard = object_of(write);
+      command->has_standing_guard = true;
+    }
   }
 
   void add_guard_write(const ObjectKey& guard, const kit::EventView& write) {

@@ -33,6 +33,7 @@ struct Command {
   inquiry::Events changes = {};       // oldest first; never empty
   inquiry::Events preparations = {};  // of `compose up`: pushed images, snapshots of settings
   std::optional<ObjectKey> guard = {};
+  bool has_standing_guard = false;
   inquiry::Events guard_writes = {};  // restarts, reverts, deletions, and the confirmation
   std::string application = {};       // only of Helm and GitOps tools
   std::optional<HelmRecord> helm = {};

@@ -292,10 +292,11 @@ class Lister {
       json::object status = object_in(inquiry::value_of(*last, true), "status");
       out = {string_in(status, "state"), string_in(status, "reason"), flag_in(status, "partial")};
       // Compose changes what a migration needs before the Guard's transaction.
-      out.partial |= std::ranges::any_of(release->parts, [&](const Part& part) {
-        return part.role == Part::Role::kWorkload &&
-               std::cmp_less(part.revision, number_in(status, "firstRevision"));
-      });
+      out.partial |=
+          !command.has_standing_guard && std::ranges::any_of(release->parts, [&](const Part& part) {
+            return part.role == Part::Role::kWorkload &&
+                   std::cmp_less(part.revision, number_in(status, "firstRevision"));
+          });
       if (guards::has_ended(out.state)) return;
       bool is_deleted = (*last)->type() == wire::EventType::Deleted;
       if (!is_deleted && (*last)->revision() > oldest_) return;

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
+#include <ranges>
 
 #include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
@@ -11,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/explanation/record/changes.h"
+#include "services/history/inquiry/events.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
 #include "services/history/undo/step.h"
@@ -112,8 +115,12 @@ class SyncSearch {
     if (then.empty() && now.empty()) return;  // it may be in another cluster
     out_.delivery.application = application_name("application", ns, name);
     const json::array& before = array_in(object_in(then, "status"), "history");
-    take_argo_commit(object_below(then, {"operation", "sync"}),
-                     before.empty() ? nullptr : &before.back(), object_in(then, "spec"), &out_);
+    // A retry can take a newer commit, which Argo CD records only after it has applied that.
+    json::object sync = object_below(then, {"operation", "sync"});
+    if (number_in(object_below(then, {"status", "operationState"}), "retryCount") > 0)
+      sync = next_sync_result(ns, name).value_or(sync);
+    take_argo_commit(sync, before.empty() ? nullptr : &before.back(), object_in(then, "spec"),
+                     &out_);
     if (out_.delivery.commit.empty()) search_syncs(array_in(object_in(now, "status"), "history"));
   }
 
@@ -153,6 +160,23 @@ class SyncSearch {
  private:
   std::string label(std::string_view key) const {
     return string_in(object_in(marks_, "labels"), key);
+  }
+
+  std::optional<json::object> next_sync_result(const std::string& ns, const std::string& name) {
+    const ObjectKey key{reader_.kinds().by_resource("argoproj.io", "applications"), ns, name};
+    const auto later = inquiry::versions_of(
+        reader_, key, {.after = event_.revision(), .to = reader_.options().at});
+    if (!later) return std::nullopt;
+    for (const kit::EventView& version : std::views::reverse(*later)) {
+      auto is_result = [](const std::string& path) {
+        return path.starts_with("status.operationState.syncResult");
+      };
+      if (std::ranges::none_of(strings_of(version->changed()), is_result)) continue;
+      const json::value whole = inquiry::value_of(version);
+      if (whole.is_object())
+        return object_below(whole.get_object(), {"status", "operationState", "syncResult"});
+    }
+    return std::nullopt;
   }
 
   // A missing right hides no change, so it doesn't make the cause less certain.

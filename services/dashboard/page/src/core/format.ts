@@ -10,7 +10,7 @@ export function safe(text: string): string {
 }
 
 /** The administrator is `admin` on the bus and `kubus-admin` in a kubeconfig. People always read the second name. */
-export const shownName = (author: string) => author.replace(/^admin(?=$|'s guard\/)/, 'kubus-admin');
+export const shownName = (author: string) => author.replace(/^admin(?=$|'s )/, 'kubus-admin');
 
 /** Removes the sequences that only set colours, in the escaped forms of `safe` and of the server. */
 export function withoutColours(escaped: string): string {

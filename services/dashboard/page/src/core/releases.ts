@@ -45,7 +45,7 @@ export const RELEASES_PAUSE_MS = 2000;
 export const applicationPath = ({ type, namespace, name }: ApplicationName) => ['application', type, namespace, name];
 
 export function changesOutcome({ resource }: HistoryEvent): boolean {
-  return ['guards', 'problems', 'jobs', 'deployments', 'statefulsets', 'daemonsets'].includes(resource);
+  return ['guards', 'releases', 'problems', 'jobs', 'deployments', 'statefulsets', 'daemonsets'].includes(resource);
 }
 
 /** Replaces the changes of each release by that release. A single change without a commit says more, so it stays. */
