@@ -6,6 +6,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/delegation.h"
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/request.h"
@@ -76,6 +77,7 @@ void add_own(const kit::EventView& event, const Scope& scope, Changes* changes) 
     if (resource == "jobs") changes->hook_jobs.insert(key);
   } else if (scope.release.empty() || is_of_release(object, scope.release)) {
     changes->own.push_back(event);
+    changes->reverted_by.reset();
     changes->replaced.erase(key);
   } else {
     changes->other_releases = true;
@@ -95,6 +97,23 @@ void add_later(const kit::EventView& event, const Scope& scope, Changes* changes
     changes->replaced.insert_or_assign(key, event);
 }
 
+// Returns whether the event is that of a standing guard, which is no part of the checked release
+// even if it has the same writer.
+bool note_standing_guard(const kit::EventView& event, Changes* changes) {
+  const auto sender = guards::delegator_of(text_of(event->actor()), text_of(event->source()));
+  if (!sender) return false;
+  if (sender->kind->builtin_resource() == "standingguards") {
+    if (event->type() == wire::EventType::Added)
+      changes->standing.insert(verdict::key_of_change(event));
+    return true;
+  }
+  if (!changes->standing.contains(*sender)) return false;
+  if (undone_by(event) &&
+      std::ranges::count(changes->own, verdict::key_of_change(event), verdict::key_of_change) > 0)
+    changes->reverted_by = sender;
+  return true;
+}
+
 }  // namespace
 
 Status read_changes(Source& source, const Scope& scope, bool adds, Changes* changes) {
@@ -112,8 +131,10 @@ Status read_changes(Source& source, const Scope& scope, bool adds, Changes* chan
                            });
   auto events = read ? events_with_objects(source, revisions) : read.error();
   if (!events) return events.error();
-  for (const kit::EventView& event : *events)
+  for (const kit::EventView& event : *events) {
+    if (note_standing_guard(event, changes)) continue;
     (adds && is_by(event, scope.author) ? add_own : add_later)(event, scope, changes);
+  }
   changes->read_to = range->newest;
   return {};
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -22,6 +23,8 @@ struct Changes {
   std::set<ObjectKey> hook_jobs;
   // Later changes that have replaced the Pods or the data that `own` set.
   std::map<ObjectKey, kit::EventView> replaced;
+  std::set<ObjectKey> standing;            // the Guards that standing guards have created
+  std::optional<ObjectKey> reverted_by;    // one of them that has reverted the last of `own`
   std::set<std::string> other_namespaces;  // in which the author has changed something
   bool other_releases = false;  // the author has also changed objects outside of the release
   std::set<std::string> other_authors;  // who have changed something in the namespace

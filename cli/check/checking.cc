@@ -94,6 +94,9 @@ class Check {
     }
     if (!runs && !until_) begin_to_watch();
     if (!observer_) return runs ? std::optional<Report>() : without_changes();
+    // The restored Pods would satisfy a command that waits, and pass for the release's.
+    if (changes_.reverted_by)
+      return runs ? std::optional<Report>() : reverted(*changes_.reverted_by);
     if (!runs && !changes_.replaced.empty()) {
       const auto& [key, event] = *changes_.replaced.begin();
       return std::optional(finish(
@@ -237,6 +240,14 @@ class Check {
     if (verdict.outcome == Outcome::kBad) return finish(Ending::kBad, text);
     return finish(verdict.outcome == Outcome::kOtherCause ? Ending::kOtherCause : Ending::kUnproven,
                   text + ". Nothing shows that a rollback would repair it");
+  }
+
+  Report reverted(const ObjectKey& key) {
+    const auto guard = session_.get(key);
+    const std::string why = guard ? guard->field("status.message").value_or("") : "";
+    return finish(Ending::kBad,
+                  fmt::format("guard/{}: {}", key.name,
+                              why.empty() ? "it reverted the changes" : printable(why)));
   }
 
   Report without_changes() {

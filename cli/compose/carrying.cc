@@ -8,7 +8,6 @@
 #include "cli/compose/mounts.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/values.h"
-#include "cli/objects/command_group.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
@@ -237,25 +236,10 @@ Status check_kept_volumes(const Project& project, const std::vector<std::string>
   return {};
 }
 
-Status carry_layers(Session& session, const Place& place, const Object& before,
-                    const Object& after) {
+bool keeps_layers(const Object& before, const Object& after) {
   const json::object old = fields_in(before);
-  if (format_in(old) < Format::kLikeDocker || before.kind().builtin_resource() == "cronjobs" ||
-      lasting_part(old) != lasting_part(fields_in(after)))
-    return {};
-  if (value_at(old, "/spec/strategy/type") == "RollingUpdate") {
-    fmt::print(stderr, "{} starts first, so it doesn't keep files outside of its volumes\n",
-               before.name());
-    return {};
-  }
-  auto pods = pods_of(session, place, {std::string(before.name())});
-  if (!pods) return pods.error();
-  for (const Object& pod : *pods) {
-    auto sent = call_aside(session, annotate_request(pod.key(), {{agents::kCarryLayers, "true"}}));
-    if (!sent && sent.error().code != Code::kNotFound && sent.error().code != Code::kForbidden)
-      return sent.error();
-  }
-  return {};
+  return format_in(old) >= Format::kLikeDocker && before.kind().builtin_resource() != "cronjobs" &&
+         lasting_part(old) == lasting_part(fields_in(after));
 }
 
 Result<Carrying> plan_carrying(Session& session, const Place& place,

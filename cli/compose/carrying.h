@@ -25,9 +25,8 @@ Result<Carrying> plan_carrying(Session& session, const Place& place,
 // over yet.
 Status check_kept_volumes(const Project& project, const std::vector<std::string>& services);
 
-// Docker keeps a container whose mounted files have changed, or whose command has ended. If `after`
-// replaces the Pods of `before` for no other reason, asks their nodes to pass their own files on.
-Status carry_layers(Session& session, const Place& place, const Object& before,
-                    const Object& after);
+// Whether `after` replaces the Pods of `before` only because mounted files have changed, or because
+// their command has ended.
+bool keeps_layers(const Object& before, const Object& after);
 
 }  // namespace kubus::cli::compose

@@ -6,16 +6,17 @@
 #include <boost/json/serialize.hpp>
 
 #include "bus/kit/requests.h"
-#include "cli/compose/carrying.h"
 #include "cli/compose/readiness.h"
+#include "cli/compose/scripting.h"
 #include "cli/compose/selecting.h"
-#include "cli/compose/stopping.h"
 #include "cli/objects/command_group.h"
+#include "cli/releases/submitting.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/history/releasing/readiness.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -27,37 +28,16 @@ bool container_runs(const json::value& status) {
   return !value_at(status, "/state/running").is_null();
 }
 
-// Returns the annotations that ask the Pod's node for the change; none if it isn't needed.
-json::object request_of(const Object& pod, const std::string& name, const ContainerChange& change) {
-  const json::value status = container_status(fields_in(pod), name);
-  const bool is_stopped = pod.annotation(agents::stop_annotation(name)) == "true";
-  const bool has_completed = pod.annotation(agents::kKeepContainerFiles) &&
-                             value_at(status, "/state/terminated/exitCode") == 0;
-  if (change.kind == ChangeKind::kStart && !is_stopped && !has_completed) return {};
-  json::object out{{agents::kKeepContainerFiles, "true"}, {agents::kStopSeconds, nullptr}};
-  out[agents::restart_annotation(name)] = text_in(status, "containerID");
-  out[agents::stop_annotation(name)] = nullptr;
-  if (change.kind == ChangeKind::kStop) out[agents::stop_annotation(name)] = "true";
-  if (change.grace_seconds) out[agents::kStopSeconds] = std::to_string(*change.grace_seconds);
-  return out;
-}
-
 Status await_change(Session& session, const Object& before, const std::string& name, bool stops,
                     const Deadline& deadline) {
   const std::string run = string_in(container_status(fields_in(before), name), "containerID");
   Status done = await_object(session, before.key(), deadline, [&](const Object& pod) {
-    if (!pod || pod.terminating() || pods::is_finished(pod)) return true;
-    const json::value status = container_status(fields_in(pod), name);
-    if (stops) return !container_runs(status);
-    const json::value reason = value_at(status, "/state/waiting/reason");
-    const bool is_starting = reason == "ContainerCreating" || reason == "PodInitializing";
-    return text_in(status, "containerID") != run && !is_starting;
+    if (!stops) return releasing::has_started_again(pod, name, run);
+    return !pod || pod.terminating() || pods::is_finished(pod) ||
+           !container_runs(container_status(fields_in(pod), name));
   });
   if (done || session.interrupted()) return done;
-  return Error(Code::kTimeout,
-               fmt::format("{} hasn't {}. Its node must be ready and have Kubus 0.4.0; see `kubus "
-                           "why pod/{} -n {}`",
-                           name, stops ? "stopped" : "started", before.name(), before.ns()));
+  return unchanged_container(before.key(), name, stops ? "stopped" : "started");
 }
 
 Status set_spec(Session& session, const Object& workload, const char* field, json::value value) {
@@ -69,8 +49,8 @@ Status set_spec(Session& session, const Object& workload, const char* field, jso
 }
 
 // Replaces a Job by one of the same release.
-Status repeat_job(Session& session, const Place& place, const Object& job,
-                  const Deadline& deadline) {
+Status repeat_job(Session& session, const Place& place, const Object& job) {
+  constexpr int64_t kMaxRetirementSeconds = 300;  // its Pods have ended
   json::object manifest = fields_in(job);
   const json::value labels = value_at(manifest, "/metadata/labels");
   manifest["metadata"] = json::object{{"name", job.name()}, {"labels", labels}};
@@ -81,12 +61,18 @@ Status repeat_job(Session& session, const Place& place, const Object& job,
   manifest.erase("status");
   make_object(manifest, "spec").erase("selector");
   make_object(pod_template_in(manifest), "metadata")["labels"] = labels;
-  if (Status s = carry_layers(session, place, job, job); !s) return s;
-  if (Status s = retire(session, place, job, deadline); !s) return s;
-  auto sent = call_in_command(session, apply_request(place, manifest));
-  if (!sent) return sent.error();
-  fmt::print("{} started\n", job.name());
-  return {};
+  auto pods = pods_of(session, place, {});
+  if (!pods) return pods.error();
+  const Translation none;
+  const Survey survey{.pods = *std::move(pods)};
+  Script script{place.ns};
+  script.plan.timeout_seconds = kMaxRetirementSeconds;
+  Scripter scripter(place, none, survey, Style::kEach, &script);
+  scripter.add_passing_of_layers(job, job);
+  scripter.add_retirement(job);
+  script.add_write(job.key(), apply_request(place, manifest));
+  script.say(fmt::format("{} started", job.name()));
+  return run_here(session, &script).status;
 }
 
 Status change_workload(Session& session, const Place& place, const Object& workload,
@@ -98,7 +84,7 @@ Status change_workload(Session& session, const Place& place, const Object& workl
     if (!services.contains(name)) continue;
     if (change.kind != ChangeKind::kStop && workload.kind().builtin_resource() == "jobs" &&
         has_ended(session, place, workload))
-      return repeat_job(session, place, workload, deadline);
+      return repeat_job(session, place, workload);
     if (Status s = change_containers(session, place, workload, name, change, deadline); !s)
       return s;
   }
@@ -120,6 +106,28 @@ std::set<std::string> affected_services(const Translation& translation,
 }
 
 }  // namespace
+
+json::object annotations_for(const Object& pod, const std::string& name,
+                             const ContainerChange& change) {
+  const json::value status = container_status(fields_in(pod), name);
+  const bool is_stopped = pod.annotation(agents::stop_annotation(name)) == "true";
+  const bool has_completed = pod.annotation(agents::kKeepContainerFiles) &&
+                             value_at(status, "/state/terminated/exitCode") == 0;
+  if (change.kind == ChangeKind::kStart && !is_stopped && !has_completed) return {};
+  json::object out{{agents::kKeepContainerFiles, "true"}, {agents::kStopSeconds, nullptr}};
+  out[agents::restart_annotation(name)] = text_in(status, "containerID");
+  out[agents::stop_annotation(name)] = nullptr;
+  if (change.kind == ChangeKind::kStop) out[agents::stop_annotation(name)] = "true";
+  if (change.grace_seconds) out[agents::kStopSeconds] = std::to_string(*change.grace_seconds);
+  return out;
+}
+
+Error unchanged_container(const ObjectKey& pod, std::string_view name, std::string_view state) {
+  return {Code::kTimeout,
+          fmt::format("{} hasn't {}. Its node must be ready and have Kubus 0.4.0; see `kubus why "
+                      "pod/{} -n {}`",
+                      name, state, pod.name, pod.ns)};
+}
 
 std::vector<Object> replicas_among(std::vector<Object> pods, const std::string& service) {
   std::erase_if(pods, [&](const Object& pod) {
@@ -165,7 +173,7 @@ Status change_containers(Session& session, const Place& place, const Object& wor
   if (!all) return all.error();
   std::vector<Object> asked;
   for (const Object& pod : replicas_among(*std::move(all), service)) {
-    json::object annotations = request_of(pod, service, change);
+    json::object annotations = annotations_for(pod, service, change);
     if (annotations.empty()) continue;
     // After a restart, `undo last` still means the release.
     auto sent = call_aside(session, annotate_request(pod.key(), std::move(annotations)));

@@ -23,6 +23,12 @@ struct ContainerChange {
   std::optional<int64_t> grace_seconds = {};  // instead of the service's
 };
 
+// Returns the annotations that ask the Pod's node for the change; none if it isn't needed.
+boost::json::object annotations_for(const Object& pod, const std::string& name,
+                                    const ContainerChange& change);
+// Returns the error for a container that hasn't "started" or "stopped" in time.
+Error unchanged_container(const ObjectKey& pod, std::string_view name, std::string_view state);
+
 // Changes a service of the workload, waits for its nodes, and prints a line unless nothing was to
 // do. A CronJob is suspended or resumed.
 Status change_containers(Session& session, const Place& place, const Object& workload,

@@ -18,6 +18,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/host/node/pod_options.h"
+#include "services/history/releasing/readiness.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -182,7 +183,7 @@ class OneOff {
     (void)await_object(session_, key_, deadline, [&](const Object& now) {
       last = now;
       has_started_ = read_state(now);
-      return has_started_ || !now || is_held_up(now);
+      return has_started_ || !now || releasing::is_held_up(now);
     });
     if (has_started_) return {};
     return Error(Code::kTimeout,

@@ -109,6 +109,11 @@ wire::RequestT annotate_request(const ObjectKey& key, json::object annotations) 
   return kit::merge_patch_request(key, json::serialize(patch), {});
 }
 
+std::vector<Object> pods_among(std::vector<Object> pods, std::string_view service) {
+  std::erase_if(pods, [&](const Object& pod) { return pod.label(kServiceLabel) != service; });
+  return pods;
+}
+
 Result<std::vector<Object>> pods_of(Session& session, const Place& place,
                                     const std::vector<std::string>& services) {
   auto page = session.list_all(schema::builtin_kind("", "pods"), place.ns, selector_of(place), "");

@@ -49,6 +49,7 @@ wire::RequestT apply_request(const Place& place, const boost::json::object& mani
 // Returns the request that sets annotations of an object. null removes one.
 wire::RequestT annotate_request(const ObjectKey& key, boost::json::object annotations);
 
+std::vector<Object> pods_among(std::vector<Object> pods, std::string_view service);
 // Returns the Pods of these services; none named: of all.
 Result<std::vector<Object>> pods_of(Session& session, const Place& place,
                                     const std::vector<std::string>& services);

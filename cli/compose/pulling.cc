@@ -277,9 +277,10 @@ Status find_images(const Invocation& call, Session& session, const Place& place,
   return ImageFinder(call, session, place, options, *project).run(draft, deadline);
 }
 
-Status pin_former_images(Session& session, const Place& place, const Object& before,
-                         const json::object& manifest) {
-  if (!before || before.kind().group != "apps") return {};
+std::optional<wire::RequestT> request_to_pin_images(const Object& before,
+                                                    const json::object& manifest,
+                                                    const std::vector<Object>& pods) {
+  if (before.kind().group != "apps") return std::nullopt;
   const json::object old = pod_spec_of(fields_in(before));
   json::object patch;
   pod_spec_in(patch) = old;
@@ -287,15 +288,11 @@ Status pin_former_images(Session& session, const Place& place, const Object& bef
     const std::string name = string_in(*container, "name");
     const std::string image = string_in(*container, "image");
     if (!string_in(container_named(manifest, name), "image").starts_with(image + "@")) continue;
-    auto pods = pods_of(session, place, {std::string(before.name())});
-    if (!pods) return pods.error();
-    if (std::string digest = running_digest(*pods, name, image); !digest.empty())
+    if (std::string digest = running_digest(pods, name, image); !digest.empty())
       (*container)["image"] = fmt::format("{}@{}", image, digest);
   }
-  if (pod_spec_of(patch) == old) return {};
-  auto sent =
-      call_aside(session, kit::merge_patch_request(before.key(), json::serialize(patch), {}));
-  return sent ? Status() : sent.error();
+  if (pod_spec_of(patch) == old) return std::nullopt;
+  return kit::merge_patch_request(before.key(), json::serialize(patch), {});
 }
 
 }  // namespace kubus::cli::compose

@@ -32,9 +32,10 @@ Status find_images(const Invocation& call, Session& session, const Place& place,
                    const Translation& draft, const PullOptions& options, const Deadline& deadline,
                    Project* project);
 
-// Names the digests of the running images in `before`, if `manifest` is the first to name others.
-// An undo would otherwise return to a tag that has moved.
-Status pin_former_images(Session& session, const Place& place, const Object& before,
-                         const boost::json::object& manifest);
+// Returns the request that names the digests of the running images in `before`, if `manifest` is
+// the first to name others. An undo would otherwise return to a tag that has moved.
+std::optional<wire::RequestT> request_to_pin_images(const Object& before,
+                                                    const boost::json::object& manifest,
+                                                    const std::vector<Object>& pods);
 
 }  // namespace kubus::cli::compose

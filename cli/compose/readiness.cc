@@ -7,17 +7,14 @@
 
 #include "bus/kit/informer.h"
 #include "cli/compose/selecting.h"
-#include "cli/objects/rollouts.h"
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/pods/pods.h"
-#include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/diagnose.h"
-#include "services/history/diagnosis/source_view.h"
+#include "services/history/releasing/readiness.h"
+#include "services/history/undo/step.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -26,52 +23,6 @@ namespace json = boost::json;
 using Condition = Dependency::Condition;
 
 constexpr std::chrono::seconds kTroubleInterval{3};
-
-int64_t number_at(const json::object& object, std::string_view part, std::string_view field) {
-  return kubus::number_in(value_in(object, part), field);
-}
-
-struct State {
-  bool reached = false;
-  std::string failure;  // "": it may still be reached
-  bool has_new_pods = false;
-};
-
-State state_of(const Object& object, Condition wanted) {
-  json::value whole = codec::to_value(object.kind(), object.bytes());
-  const json::object& o = whole.as_object();
-  if (object.kind().builtin_resource() == "jobs") {
-    if (has_true_condition(o, "Failed")) return {false, "its command failed"};
-    bool complete = has_true_condition(o, "Complete");
-    return {complete || (wanted != Condition::kCompleted && number_at(o, "status", "ready") > 0)};
-  }
-  if (wanted == Condition::kStarted && format_in(o) < Format::kLikeDocker &&
-      number_at(o, "status", "replicas") > 0)
-    return {true};
-  Progress progress = progress_of(object.kind(), o);
-  return {progress.complete, progress.failed ? progress.message : "",
-          number_at(o, "status", "observedGeneration") >= object.generation() &&
-              number_at(o, "status", "updatedReplicas") > 0};
-}
-
-bool has_tried_to_start(const Object& pod) {
-  return pod.terminating() || pod.field("status.phase") != "Pending" || is_held_up(pod);
-}
-
-// Whether a command without `restart` has ended successfully, and all others of the Pod have too.
-// With `or_ready`, those may also be ready.
-bool has_completed(const Object& pod, bool or_ready) {
-  if (pod.terminating() || !pod.annotation(agents::kKeepCompleted)) return false;
-  json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
-  bool any = false;
-  for (const json::value& container : array_in(status, "containerStatuses")) {
-    bool ended = value_at(container, "/state/terminated/exitCode") == 0 &&
-                 value_at(container, "/state/terminated/reason") != agents::kStoppedReason;
-    if (!ended && !(or_ready && flag_in(container, "ready"))) return false;
-    any |= ended;
-  }
-  return any;
-}
 
 // A node needs about a second to report a crash. Nothing else would start such a Pod again.
 bool has_finished(Session& session, const Object& pod) {
@@ -122,21 +73,6 @@ std::string reason_of(Session& session, const Place& place, const std::string& s
   return failure.empty() ? see_logs : fmt::format(": {}{}", failure, see_logs);
 }
 
-// Returns false if the workload has no Problem, as during a normal start.
-bool report_trouble(Session& session, const Place& place, const ObjectKey& key) {
-  auto problem = session.get(
-      {&schema::builtin_kind("kubus.io", "problems"), key.ns, key.kind->singular + "." + key.name});
-  if (!problem) return false;
-  // The Problem of a failed release stays open while the Pods of its repair start.
-  diagnosis::SourceView view(session, {}, {.now = session.now_ns() / std::nano::den});
-  if (auto workload = session.get(key); workload && !diagnosis::diagnose(view, *workload))
-    return false;
-  fmt::print(stderr, "waiting for {0}{1}\n  `kubus why {2}/{0} -n {3}` explains it\n", key.name,
-             reason_of(session, place, key.name, line_at(fields_in(*problem), "/spec/impact")),
-             key.kind->singular, key.ns);
-  return true;
-}
-
 }  // namespace
 
 std::string trouble_of(Session& session, const Object& pod, const std::string& see_logs) {
@@ -167,29 +103,57 @@ std::string trouble_of(Session& session, const Object& pod, const std::string& s
   return warning;
 }
 
-bool is_held_up(const Object& pod) {
-  const json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
-  // The scheduler may not know a new claim yet.
-  if (value_at(status, "/conditions/0/reason") == "Unschedulable")
-    return storage::claims_of(pod).empty();
-  const std::string reason = line_at(status, "/containerStatuses/0/state/waiting/reason");
-  return text_in(status, "phase") == "Failed" || reason.find("Image") != std::string::npos ||
-         reason.starts_with("CreateContainer");
-}
-
-bool is_stopped(Session& session, const Place& place, const Object& workload) {
-  auto pods = pods_of(session, place, {std::string(workload.name())});
+bool is_stopped(const Object& workload, const std::vector<Object>& pods) {
   auto is_asked = [&](const Object& pod) {
     return pod.annotation(agents::stop_annotation(workload.name())) == "true";
   };
   return value_at(fields_in(workload), "/spec/replicas") == 0 ||
-         (pods && std::ranges::any_of(*pods, is_asked));
+         std::ranges::any_of(pods_among(pods, workload.name()), is_asked);
+}
+
+wire::Readiness readiness_of(const Workload& workload, Condition condition) {
+  if (condition == Condition::kCompleted) return wire::Readiness::Completed;
+  if (condition == Condition::kHealthy) return wire::Readiness::Healthy;
+  return format_in(workload.object) < Format::kLikeDocker ? wire::Readiness::Exists
+                                                          : wire::Readiness::Started;
+}
+
+void ReadinessNotes::waits(const ObjectKey& workload) {
+  const bus::Instant now = session_.host().ports().clock.now();
+  if (std::exchange(service_, workload.name) != workload.name) {
+    has_trouble_ = false;
+    looked_at_ = now;
+  }
+  if (has_trouble_ || now - looked_at_ < kTroubleInterval) return;
+  looked_at_ = now;
+  has_trouble_ = releasing::has_trouble(session_, workload);
+  if (!has_trouble_) return;
+  const auto problem = session_.get(diagnosis::problem_key(workload));
+  const std::string impact = line_at(fields_in(problem ? *problem : Object()), "/spec/impact");
+  fmt::print(stderr, "waiting for {0}{1}\n  `kubus why {2}/{0} -n {3}` explains it\n", service_,
+             reason_of(session_, place_, service_, impact), workload.kind->singular, workload.ns);
+}
+
+void ReadinessNotes::is_ready(const std::string& service, wire::Readiness readiness) {
+  if (std::exchange(service_, "") == service && has_trouble_ &&
+      readiness > wire::Readiness::Started)
+    fmt::print(stderr, "{} is ready now\n", service);
+}
+
+Error unreadiness_of(Session& session, const Place& place, const ObjectKey& workload) {
+  const auto found = session.get(workload);
+  const releasing::Sight sight =
+      releasing::sight_of_service(found ? *found : Object(), {}, wire::Readiness::Completed, false);
+  return {Code::kTimeout, "the service " + workload.name + " isn't ready" +
+                              reason_of(session, place, workload.name, sight.why)};
 }
 
 Status await_service(Session& session, const Place& place, const Workload& workload,
                      Condition wanted, const Deadline& deadline) {
+  using State = releasing::Sight::State;
   if (workload.object.at("kind") == "CronJob") return {};
-  ObjectKey key = key_in(place, workload.object);
+  const ObjectKey key = key_in(place, workload.object);
+  const wire::Readiness readiness = readiness_of(workload, wanted);
   kit::Informer own(
       session.host().ports(), session.client(),
       {.kind = key.kind, .ns = key.ns, .field_selector = "metadata.name=" + key.name});
@@ -197,53 +161,42 @@ Status await_service(Session& session, const Place& place, const Workload& workl
                      {.kind = &schema::builtin_kind("", "pods"),
                       .ns = key.ns,
                       .label_selector = selector_of(place, workload.service)});
-  State state;
-  bool completed = false;
-  own.on_change([&](const kit::Informer::Change& change) {
-    if (!state.reached)
-      state = change.now ? state_of(change.now, wanted) : State{false, "it was deleted"};
-  });
-  pods.on_change([&](const kit::Informer::Change&) {
-    completed = !pods.all().empty() &&
-                std::all_of(pods.all().begin(), pods.all().end(),
-                            [](const auto& pod) { return has_completed(pod.second, true); });
-  });
-  own.start();
-  pods.start();
-  bool reported = false;
+  ReadinessNotes notes(session, place);
+  State state = State::kWaiting;
+  auto look = [&] {
+    if (state == State::kReached || !own.synced() || !pods.synced()) return;
+    std::vector<Object> all;
+    for (const auto& [name, pod] : pods.all()) all.push_back(pod);
+    state =
+        releasing::sight_of_service(own.find(key.ns, key.name), all, readiness, notes.has_trouble())
+            .state;
+  };
+  for (kit::Informer* informer : {&own, &pods}) {
+    informer->on_change([&](const kit::Informer::Change&) { look(); });
+    informer->start();
+  }
   auto is_over = [&] {
-    // As in Docker, a service that is unhealthy or can't start holds up no other.
-    if (wanted == Condition::kStarted && state.has_new_pods && !pods.all().empty())
-      state.reached |=
-          reported || std::all_of(pods.all().begin(), pods.all().end(),
-                                  [](const auto& pod) { return has_tried_to_start(pod.second); });
-    return state.reached || completed || !state.failure.empty() || deadline.passed();
+    look();
+    return state == State::kReached || state == State::kFailed || deadline.passed();
   };
   while (!is_over()) {
-    Deadline next_look(session, kTroubleInterval);
+    notes.waits(key);
+    const Deadline next_look(session, kTroubleInterval);
     if (!session.run_until([&] { return is_over() || next_look.passed(); }))
       return Error(Code::kTimeout, "interrupted");
-    if (!reported && !is_over()) reported = report_trouble(session, place, key);
   }
-  if (state.reached || completed) {
-    if (reported && wanted != Condition::kStarted)
-      fmt::print(stderr, "{} is ready now\n", key.name);
-    return {};
-  }
-  std::string why = reason_of(session, place, workload.service, state.failure);
-  return Error(Code::kTimeout, "the service " + workload.service + " isn't ready" + why);
+  if (state != State::kReached) return unreadiness_of(session, place, key);
+  notes.is_ready(key.name, readiness);
+  return {};
 }
 
 bool has_ended(Session& session, const Place& place, const Object& workload) {
   const bool is_job = workload.kind().builtin_resource() == "jobs";
-  if (is_job) {
-    State state = state_of(workload, Condition::kCompleted);
-    if (state.reached || !state.failure.empty()) return true;
-  }
+  if (is_job && inquiry::has_finished(workload.kind(), fields_in(workload))) return true;
   // A Job reports its end a second after its Pods.
   auto all = pods_of(session, place, {std::string(workload.name())});
   return all && !all->empty() && std::ranges::all_of(*all, [&](const Object& pod) {
-           return is_job ? has_finished(session, pod) : has_completed(pod, false);
+           return is_job ? has_finished(session, pod) : releasing::has_completed(pod, false);
          });
 }
 

@@ -1,4 +1,5 @@
-// Sends the writes of `compose up`: in the order of the dependencies, or as one transaction.
+// Plans the writes of `compose up` as a Release, and follows that: in the order of the
+// dependencies, or as one transaction.
 #pragma once
 
 #include "cli/compose/release.h"

@@ -102,7 +102,10 @@ Result<std::string> remaining_object(Session& session, const Place& place, bool 
                                      const schema::Registry& kinds) {
   for (const schema::KindInfo* kind : kinds.kinds()) {
     if (!kind->namespaced || !kind->stored || !kind->served()) continue;
+    // These only record commands.
+    if (kind->builtin_name() == "StagedManifest" || kind->builtin_name() == "Release") continue;
     auto page = session.list_all(*kind, place.ns, "", "");
+    if (!page && page.error().code == Code::kNotFound) continue;  // the cluster is older
     if (!page) return page.error();
     for (const Object& object : page->items) {
       if (is_among(lasting_records(place), object.key())) continue;
@@ -266,15 +269,6 @@ class Stopper {
 Status stop(Session& session, const Place& place, const DownScope& scope, const Deadline& deadline,
             const schema::Registry& kinds) {
   return Stopper(session, place, scope, deadline).run(kinds);
-}
-
-Status retire(Session& session, const Place& place, const Object& object,
-              const Deadline& deadline) {
-  if (Status s = remove(session, object); !s) return s;
-  if (Status s = await_end(session, object, deadline); !s) return s;
-  if (pod_spec_of(fields_in(object)).empty()) return {};
-  auto is_deleted = [&](std::string_view service) { return service == object.name(); };
-  return await_pods_end(session, place, is_deleted, deadline);
 }
 
 Status await_end(Session& session, const Object& object, const Deadline& deadline) {

@@ -13,8 +13,6 @@ namespace kubus::cli::compose {
 Status stop(Session& session, const Place& place, const DownScope& scope, const Deadline& deadline,
             const schema::Registry& kinds);
 
-// Deletes an object, and returns when it is gone, and so are the Pods of a workload.
-Status retire(Session& session, const Place& place, const Object& object, const Deadline& deadline);
 Status await_end(Session& session, const Object& object, const Deadline& deadline);
 
 }  // namespace kubus::cli::compose

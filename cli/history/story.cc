@@ -34,6 +34,10 @@ bool has_rollouts(const kit::EventView& event) {
 bool Story::shows_change(const kit::EventView& event) {
   if (is_authored(event)) return true;
   if (is_routine(event)) return false;
+  // The writes of a Release have lines of their own.
+  if (event.builtin_resource() == "releases")
+    return modifies(event, "status.phase") || modifies(event, "status.waitingSince") ||
+           event->type() == wire::EventType::Added;
   // Of the cluster's own changes: nodes that come and go, and what autoscalers do.
   if (event.builtin_resource() == "nodes") return event->type() != wire::EventType::Modified;
   return has_rollouts(event) && modifies(event, "spec.replicas");

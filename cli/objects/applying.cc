@@ -10,6 +10,7 @@
 #include "cli/objects/pruning.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/undo/exports.h"
@@ -24,13 +25,13 @@ bool is_selected(const selectors::LabelSelector& selector, const Manifest& manif
   });
 }
 
+}  // namespace
+
 // An object that has changed may no longer be one that --prune selects. A dry run deletes nothing,
 // so a new status needn't disturb it.
 void require_unchanged(const ApplyStep& step, bool dry_run, wire::OperationT* op) {
   if (step.prunes && !dry_run) op->precondition_revision = step.before.revision().value();
 }
-
-}  // namespace
 
 void add_ownership_options(Options* options) {
   options->flag("force-conflicts", "Take over fields that other managers own");
@@ -115,7 +116,7 @@ std::unique_ptr<wire::OperationT> operation_of(const ApplyStep& step) {
 StepOutcome outcome_of(const ApplyStep& step, const kit::Answer& answer,
                        const wire::Outcome& outcome) {
   if (step.prunes) return {step.postponed ? "pruned if the changes stay" : "pruned", {}};
-  StepOutcome out{"configured", {}};
+  StepOutcome out{"configured", {}, strings_of(outcome.warnings())};
   // The answer to a repeated request doesn't say what was created.
   if (outcome.created() || (outcome.repeated() && !step.before)) {
     out.verdict = "created";

@@ -34,6 +34,7 @@ struct ApplyStep {
 struct StepOutcome {
   const char* verdict = "";  // "created", "configured", "unchanged" or "pruned"
   Object object;             // empty if the answer lacks it
+  std::vector<std::string> warnings = {};
 };
 
 // --prune, --all, --prune-allowlist, --force-conflicts, --field-manager and --server-side.
@@ -58,6 +59,8 @@ Result<std::vector<ApplyStep>> steps_of(Session& session, const Invocation& call
 
 // A deletion has the uid of `before` as its precondition, and deletes dependents in the background.
 std::unique_ptr<wire::OperationT> operation_of(const ApplyStep& step);
+// Makes a deletion fail if its object has changed since the step was planned.
+void require_unchanged(const ApplyStep& step, bool dry_run, wire::OperationT* op);
 StepOutcome outcome_of(const ApplyStep& step, const kit::Answer& answer,
                        const wire::Outcome& outcome);
 

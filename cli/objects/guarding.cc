@@ -54,21 +54,6 @@ Result<int64_t> guard_seconds(const Invocation& call, const char* option) {
   return std::chrono::ceil<std::chrono::seconds>(*time).count();
 }
 
-std::string namespace_for_guard(const Invocation& call, const std::vector<ApplyStep>& steps) {
-  std::set<std::string> passing{""};
-  std::vector<std::string> candidates;
-  for (const ApplyStep& step : steps) {
-    const ObjectKey& key = step.manifest.key;
-    if (key.kind->builtin_resource() == "namespaces" && (!step.before || step.prunes))
-      passing.insert(key.name);
-    candidates.push_back(key.ns);
-  }
-  candidates.push_back(call.options.text("namespace"));
-  auto found =
-      std::ranges::find_if(candidates, [&](const auto& ns) { return !passing.contains(ns); });
-  return found != candidates.end() ? *found : "default";
-}
-
 Status check_canaries(const std::vector<ApplyStep>& steps, const std::string& ns) {
   for (const ApplyStep& step : steps) {
     const ObjectKey& key = step.manifest.key;
@@ -352,6 +337,21 @@ Result<GuardTimes> guard_times_of(const Invocation& call) {
   if (tests->is_demanded() && *watch == 0)
     return Error(Code::kBadRequest, "test requests need --guard TIME");
   return GuardTimes{*watch, *confirm, canary};
+}
+
+std::string namespace_for_guard(const Invocation& call, const std::vector<ApplyStep>& steps) {
+  std::set<std::string> passing{""};
+  std::vector<std::string> candidates;
+  for (const ApplyStep& step : steps) {
+    const ObjectKey& key = step.manifest.key;
+    if (key.kind->builtin_resource() == "namespaces" && (!step.before || step.prunes))
+      passing.insert(key.name);
+    candidates.push_back(key.ns);
+  }
+  candidates.push_back(call.options.text("namespace"));
+  auto found =
+      std::ranges::find_if(candidates, [&](const auto& ns) { return !passing.contains(ns); });
+  return found != candidates.end() ? *found : "default";
 }
 
 Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes times,

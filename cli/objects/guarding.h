@@ -23,9 +23,11 @@ void add_guard_options(Options* options);
 // kBadRequest: a time is malformed, under a second or over an hour.
 Result<GuardTimes> guard_times_of(const Invocation& call);
 
-// Adds the creation of a Guard to the transaction of `steps`, and returns its key. It lies in the
-// first namespace of the steps that the command neither creates nor deletes. Takes the baselines
-// of its test requests.
+// Returns the first namespace of the steps that the command neither creates nor deletes.
+std::string namespace_for_guard(const Invocation& call, const std::vector<ApplyStep>& steps);
+
+// Adds the creation of a Guard in that namespace to the transaction of `steps`, and returns its
+// key. Takes the baselines of its test requests.
 Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes times,
                             const std::vector<ApplyStep>& steps, wire::RequestT* transaction);
 

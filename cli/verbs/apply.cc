@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <set>
 
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
@@ -11,9 +12,14 @@
 #include "cli/objects/printer.h"
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
+#include "cli/releases/snapshot_steps.h"
+#include "cli/releases/submitting.h"
 #include "cli/streams/pod_streams.h"
-#include "cli/volumes/snapshotting.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/standing.h"
+#include "services/history/releases/commands.h"
 
 namespace kubus::cli::verb_apply {
 namespace {
@@ -118,30 +124,87 @@ Status prune(Session& session, const Invocation& call, const std::vector<ApplySt
   return {};
 }
 
-// Sets `outdated` if nothing was applied because an object to prune has changed.
+// Returns those of that namespace.
+std::vector<std::string> applications_of(const std::vector<ApplyStep>& steps,
+                                         const std::string& ns) {
+  std::set<std::string> names;
+  for (const ApplyStep& step : steps) {
+    const ObjectKey& key = step.manifest.key;
+    if (key.ns != ns || !guards::is_workload(*key.kind)) continue;
+    const std::string name =
+        releases::application_in(value_in(step.manifest.value, "metadata")).name;
+    names.insert(name.empty() ? key.name : name);
+  }
+  return {names.begin(), names.end()};
+}
+
+// Sends the transaction as the last step of a Release. Returns the answer to its dry run.
+Result<inquiry::TransactionAnswer> release(Session& session, const std::vector<ApplyStep>& steps,
+                                           const ObjectKey& guard, wire::RequestT request,
+                                           Revision planned_at, Script* script) {
+  session.hide_warnings_of_dry_runs();
+  request.dry_run = true;
+  auto try_out = [&] {
+    request.id = id_in_command(session);
+    return send_steps(session, steps, request);
+  };
+  auto trial = try_out();
+  if (!trial) return trial;
+  wire::RequestT real = request;
+  std::vector<ObjectKey> subjects;
+  for (size_t i = 0; i < steps.size(); ++i) {
+    require_unchanged(steps[i], false, real.operations[i].get());
+    subjects.push_back(steps[i].manifest.key);
+  }
+  script->add_transaction(subjects, guard, std::move(real));
+  for (size_t i = 0; i < request.operations.size(); ++i) {
+    for (const std::string& warning : strings_of(trial->outcome(i).warnings()))
+      script->say("Warning: " + printable(warning), Line::Type::kWarning);
+  }
+  auto explain = [&](const releasing::Step&, bool) -> std::optional<Error> {
+    const auto again = try_out();
+    return again ? std::nullopt : std::optional(again.error());
+  };
+  const ScriptResult result =
+      run_release(session, script, {"apply", applications_of(steps, guard.ns), planned_at},
+                  Deadline(session, std::nullopt), {.explain = explain});
+  if (result.status) return trial;
+  const Error& why = result.status.error();
+  if (result.plan_again) return Error(Code::kConflict, why.message);
+  return Error(why.code == Code::kConflict ? Code::kInvalid : why.code, why.message);
+}
+
+// Sets `outdated` if nothing was applied, because an object to prune has changed or another
+// Release came first.
 Status try_atomically(Session& session, const Invocation& call,
                       const std::vector<Manifest>& manifests, GuardTimes times, Report* report,
                       bool* outdated) {
-  auto steps = steps_of(session, call, manifests);
+  const bool is_release = times && !report->is_dry_run();
+  const auto planned_at = is_release ? present_revision(session) : Revision();
+  auto steps = planned_at ? steps_of(session, call, manifests) : planned_at.error();
   if (!steps) return Error(steps.error().code, steps.error().message + "\n  nothing was applied");
   wire::RequestT request = transaction_of(session, *steps);
   request.dry_run = report->is_dry_run();
-  for (const auto& op : request.operations) op->return_object = report->needs_objects();
-  if (times && !request.dry_run) {
+  for (const auto& op : request.operations)
+    op->return_object = report->needs_objects() && !is_release;
+  Script script{namespace_for_guard(call, *steps)};
+  if (is_release) {
     const std::chrono::seconds duration(times.watch + times.confirm);
-    const auto taken = take_release_snapshots(session, call, *steps, duration);
-    if (!taken) return taken.error();
-    times.has_snapshots = *taken;
+    const auto added = add_snapshot_steps(session, call, *steps, duration, &script);
+    if (!added) return added.error();
+    times.has_snapshots = *added;
   }
   auto guard = times ? add_guard(session, call, times, *steps, &request) : ObjectKey();
   if (!guard) return guard.error();
-  if (times && !request.dry_run) {
+  if (is_release) {
     if (Status s = postpone_deletions_of_data(session, guard->name, &*steps, &request); !s)
       return s;
   }
   if (!request.dry_run) Report::announce(*steps);
   if (Status s = announce_data_losses(session, proposals_of(*steps)); !s) return s;
-  auto answer = send_steps(session, *steps, std::move(request));
+  auto answer = is_release
+                    ? release(session, *steps, *guard, std::move(request), *planned_at, &script)
+                    : send_steps(session, *steps, std::move(request));
   *outdated = !answer && answer.error().code == Code::kConflict;
   if (!answer)
     return times ? with_advice_to_upgrade(session, *guard, answer.error()) : answer.error();
@@ -155,7 +218,7 @@ Status try_atomically(Session& session, const Invocation& call,
   }
   Status printed =
       report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
-  if (!times || report->is_dry_run()) return printed;
+  if (!is_release) return printed;
   Status followed = follow_guard(session, call, times, *guard, *steps, fetch_for(session));
   return followed && call.exit_code == 0 ? printed : followed;
 }

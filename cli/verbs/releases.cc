@@ -1,14 +1,20 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/machine/session/waiting.h"
 #include "bus/actors.h"
+#include "bus/kit/requests.h"
 #include "cli/history/named_release.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/printer.h"
 #include "cli/output/pretty_json.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/printable.h"
+#include "services/common/kinds/releases/releases.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/people.h"
+#include "services/history/releasing/state.h"
 
 namespace kubus::cli::verb_releases {
 namespace {
@@ -82,7 +88,37 @@ void print_details(const Release& release, const std::string& ns) {
   fmt::print("{}", align(rows));
 }
 
+Status cancel(const Invocation& call) {
+  if (call.words.size() != 2 || !call.options.text("file").empty())
+    return Error(Code::kBadRequest, "usage: kubus releases cancel NAME -n NAMESPACE");
+  auto session = open_session(call);
+  if (!session) return session.error();
+  const std::string ns = searched_namespace(call), &word = call.words[1];
+  const ObjectKey key{&releasing::kind(), ns.empty() ? "default" : ns,
+                      word.substr(word.find('/') + 1)};
+  auto sent =
+      call_aside(**session, kit::merge_patch_request(key, R"({"spec":{"cancelled":true}})", {}));
+  if (!sent) return sent.error();
+  releasing::Progress progress;
+  const Deadline deadline(**session, std::chrono::minutes(1));
+  Status ended = await_object(**session, key, deadline, [&](const Object& release) {
+    if (release) progress = releasing::progress_of(release);
+    return !release || progress.phase != releasing::Phase::kRunning;
+  });
+  if (!ended) return ended;
+  if (progress.phase != releasing::Phase::kCancelled) {
+    return Error(Code::kConflict, fmt::format("release/{} has no step left to cancel: {}", key.name,
+                                              printable(progress.message)));
+  }
+  fmt::print("release/{}: {}\n", key.name, printable(progress.message));
+  for (const std::string& job : progress.jobs)
+    fmt::print("  job/{} has started, and goes on unless you delete it\n", printable(job));
+  if (!progress.guard.empty()) fmt::print("  guard/{} goes on\n", printable(progress.guard));
+  return {};
+}
+
 Status run(const Invocation& call) {
+  if (!call.words.empty() && call.words[0] == "cancel") return cancel(call);
   const std::string& format = call.options.text("output");
   if (format != "table" && format != "json")
     return Error(Code::kBadRequest, "-o must be table or json");
@@ -119,14 +155,19 @@ extern const Verb kVerb{
     .name = "releases",
     .group = VerbGroup::kHistory,
     .summary = "List releases with their commits, authors and outcomes",
-    .usage = {"releases [options]", "releases RELEASE|COMMIT [options]"},
+    .usage = {"releases [options]", "releases RELEASE|COMMIT [options]",
+              "releases cancel NAME [options]"},
     .details =
         "A release is all that one command changed: `kubus apply`, `kubus compose up`, kubectl, "
         "Helm, or a sync by Flux or Argo CD. Its number is the revision of its first change. With "
-        "any of its revisions or its commit, shows its objects, Jobs and images.",
+        "any of its revisions or its commit, shows its objects, Jobs and images.\n\n`cancel` ends "
+        "a "
+        "release that the cluster is running, before its next step. `kubus get releases` lists "
+        "their names.",
     .examples = {{"kubus releases -n shop"},
                  {"kubus releases 3f2a9c1", "one release in detail"},
-                 {"kubus releases --application shop --since -24h -o json"}},
+                 {"kubus releases --application shop --since -24h -o json"},
+                 {"kubus releases cancel shop-x7k2p9 -n shop"}},
     .declare = declare,
     .run = run,
     .reads_history = true,

@@ -170,8 +170,9 @@ std::string revoked_chooser(Session& session, const Object& object,
 std::string consequences(Session& session, const std::vector<Revocation>& targets) {
   revocations::List revoked = as_list(targets);
   std::string out;
-  for (const char* resource : {"subscriptions", "guards"}) {
+  for (const char* resource : {"subscriptions", "guards", "standingguards"}) {
     auto page = session.list_all(schema::builtin_kind("kubus.io", resource), "", "", "");
+    if (!page && page.error().code == Code::kNotFound) continue;  // an earlier release lacks it
     if (!page) {
       out += fmt::format("  {} can't be listed: {}\n", resource, page.error().message);
       continue;

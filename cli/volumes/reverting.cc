@@ -59,7 +59,8 @@ bool is_ready_again(Session& session, const std::string& ns, const snapshots::Re
 }
 
 // Returns the snapshots that the command has taken first, or that its reverts have set aside.
-Result<std::vector<Object>> snapshots_before(Session& session, const Events& command) {
+Result<std::vector<Object>> snapshots_before(Session& session, const Events& command,
+                                             std::vector<std::string>* notes) {
   std::map<std::string, std::set<std::string>> set_aside;  // by namespace
   for (const kit::EventView& change : command) {
     const ObjectKey key = verdict::key_of_change(change);
@@ -77,8 +78,16 @@ Result<std::vector<Object>> snapshots_before(Session& session, const Events& com
     if (!all) return all.error();
     for (const Object& one : *all) {
       if (snapshots::Snapshot(one).phase != snapshots::Phase::kReady) continue;
-      if (names.erase(std::string(one.name())) > 0 || inquiry::precedes_request(one, id))
+      if (names.erase(std::string(one.name())) > 0) {
         out.push_back(one);
+      } else if (inquiry::precedes_request(one, id)) {
+        out.push_back(inquiry::before_first_try(one, *all));
+        if (out.back().name() == one.name()) continue;
+        notes->push_back(fmt::format(
+            "An earlier try of this release has failed, so pvc/{0} returns to before that. `kubus "
+            "volume revert {0} --to {1} -n {2}` returns only to before this try.",
+            snapshots::Snapshot(one).claim, one.name(), ns));
+      }
     }
     if (names.empty()) continue;
     return Error(Code::kNotFound, fmt::format("localsnapshot/{} is missing: its revert hasn't "
@@ -301,7 +310,7 @@ Result<uint64_t> revision_behind_guard(Session& session, uint64_t revision) {
 }
 
 Status add_reverts(Session& session, bool is_last, UndoPlan* plan) {
-  const auto found = snapshots_before(session, plan->request);
+  const auto found = snapshots_before(session, plan->request, &plan->files);
   if (!found) return found.error();
   auto data = data_of_command(session, plan->request);
   if (!data) return data.error();
@@ -348,7 +357,8 @@ Status add_reverts(Session& session, bool is_last, UndoPlan* plan) {
 
 std::string hint_at_data(Session& session, const UndoPlan& plan) {
   if (!plan.files.empty() || plan.request.empty() || plan.scope == UndoScope::kAuthor) return "";
-  const auto found = snapshots_before(session, plan.request);
+  std::vector<std::string> notes;
+  const auto found = snapshots_before(session, plan.request, &notes);
   if (!found) return "";
   auto is_usable = [&](const Object& one) { return can_revert_to(session, one); };
   if (!std::ranges::all_of(*found, is_usable)) return "";

@@ -1,4 +1,4 @@
-// Takes LocalSnapshots: for a person, and before a command changes an application.
+// Takes and lists LocalSnapshots for a person.
 #pragma once
 
 #include <set>
@@ -24,11 +24,5 @@ Result<std::set<std::string>> with_lost_writes(Session& session, const std::stri
 
 // Whether the claim is bound in a pool. A user who may not read volumes can find that out.
 bool can_have_snapshots(Session& session, const Object& claim);
-
-// Takes Release snapshots of the applications that the steps change, unless this command has them
-// already or has --no-snapshot. Returns whether it has any. They are held for `duration` and a
-// while longer.
-Result<bool> take_release_snapshots(Session& session, const Invocation& call,
-                                    const std::vector<ApplyStep>& steps, bus::Duration duration);
 
 }  // namespace kubus::cli

@@ -48,7 +48,9 @@ END
 say "each write of an up belongs to its release"
 up aaaaaaa 'echo hello >/data/index.html' --guard 2s
 equal "aaaaaaa compose shop Kept" shown '.commit, .tool, .applications[].name, .outcome'
-equal "$(kubus events --actor ann -o json | jq -rs 'map(.revision) | join(" ")')" shown '.revisions[]'
+# The Release and its staged manifests are the order, and no change of the application.
+changes='map(select(.resource != "releases" and .resource != "stagedmanifests") | .revision) | join(" ")'
+equal "$(kubus events --actor ann -o json | jq -rs "$changes")" shown '.revisions[]'
 
 say "a failed migration"
 ann apply -f - >/dev/null <<<'{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: site}, spec: {rules: [{host: shop.test,
