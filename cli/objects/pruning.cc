@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <set>
 #include <tuple>
@@ -15,6 +16,8 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/references/references.h"
 
 namespace kubus::cli {
 namespace {
@@ -101,6 +104,65 @@ Status spare_marked_data(Session& session, std::vector<ApplyStep>* deletions) {
                                               mark_to_keep(*holder)));
       return true;
     });
+  }
+  return {};
+}
+
+bool is_configuration(const ApplyStep& step) {
+  const std::string_view resource = step.manifest.key.kind->builtin_resource();
+  return resource == "configmaps" || resource == "secrets";
+}
+
+// Returns the references that an object can still need after the command.
+std::vector<references::Reference> needs_of(const Object& holder,
+                                            const std::vector<Manifest>& applied) {
+  if (holder.terminating()) return {};
+  const auto manifest = std::ranges::find(applied, holder.key(), &Manifest::key);
+  boost::json::object value = manifest != applied.end()
+                                  ? manifest->value.as_object()
+                                  : codec::to_value(holder.kind(), holder.bytes()).as_object();
+  const std::string_view phase = text_in(object_in(value, "status"), "phase");
+  if (phase == "Succeeded" || phase == "Failed") return {};
+  make_object(value, "metadata")["namespace"] = holder.ns();
+  // A ControllerRevision has the template where a patch of its workload would.
+  if (boost::json::object spec = object_in(object_in(value, "data"), "spec"); !spec.empty())
+    value["spec"] = std::move(spec);
+  return references::references_of(holder.kind(), value);
+}
+
+// Drops the deletions of ConfigMaps and Secrets without which a remaining Pod couldn't restart, or
+// a rollback would fail. A later prune deletes them.
+Status spare_needed_configuration(Session& session, const std::vector<Manifest>& applied,
+                                  std::vector<ApplyStep>* deletions) {
+  std::set<std::string> namespaces;
+  std::set<ObjectKey> deleted;
+  for (const ApplyStep& step : *deletions) {
+    deleted.insert(step.manifest.key);
+    if (is_configuration(step)) namespaces.insert(step.manifest.key.ns);
+  }
+  std::vector<Object> holders;
+  for (const std::string& ns : namespaces) {
+    for (const char* word : {"pods", "replicasets", "controllerrevisions", "cronjobs"}) {
+      auto page = session.list_all(*schema::builtin_registry().by_user_word(word), ns, "", "");
+      if (!page && page.error().code != Code::kForbidden) return page.error();
+      if (page) holders.insert(holders.end(), page->items.begin(), page->items.end());
+    }
+  }
+  auto read = [&](const ObjectKey& key) {
+    auto found = session.get(key);
+    return found ? *found : Object();
+  };
+  for (const Object& holder : holders) {
+    for (const references::Reference& need : needs_of(holder, applied)) {
+      if (need.optional || !deleted.contains(need.target)) continue;
+      const auto step = std::ranges::find(*deletions, need.target,
+                                          [](const ApplyStep& one) { return one.manifest.key; });
+      if (step == deletions->end() || !is_configuration(*step) ||
+          deleted.contains(diagnosis::workload_key(holder, read)))
+        continue;
+      warn_of_spared(step->before, display_name(holder.kind(), holder.name()) + " still needs it");
+      deletions->erase(step);
+    }
   }
   return {};
 }
@@ -202,6 +264,8 @@ Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& 
     }
   }
   if (Status s = spare_marked_data(session, &out); !s) return s.error();
+  if (Status s = spare_needed_configuration(session, selected_manifests(call, manifests), &out); !s)
+    return s.error();
   return out;
 }
 

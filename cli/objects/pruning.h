@@ -19,8 +19,8 @@ Status check_prune_options(const Invocation& call, const selectors::LabelSelecto
 
 // Returns the deletions of --prune; none without that option. It searches the namespaces of the
 // manifests that -l selects, and keeps the objects, namespaces and definitions of all manifests.
-// Warns of objects that it spares because another manager applies them too, or because they
-// or their claims are marked to be kept.
+// Warns of objects that it spares because another manager applies them too, because they or
+// their claims are marked to be kept, or because they are configuration that is still needed.
 Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& call,
                                             const std::vector<Manifest>& manifests);
 

@@ -49,6 +49,20 @@ expect "Data: pvc/plain in default" cat "$work/out"
 lacks "Data: pvc/marked" cat "$work/out"
 equal "" kubus get pvc marked -o 'jsonpath={.metadata.deletionTimestamp}'
 
+say "Pruning keeps the settings that old Pods or a rollback need"
+# hashed NUMBER [SPEC]: a Deployment with the ConfigMap settings-NUMBER.
+hashed() {
+  kubus apply -f - --prune -l part=web 2>&1 <<<"{apiVersion: v1, kind: ConfigMap, metadata: {name: settings-$1, labels: {part: web}}}
+--- {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, labels: {part: web}}, spec: {${2:-} selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: web, envFrom: [{configMapRef: {name: settings-$1}}]}]}}}}"
+}
+hashed 1 >/dev/null
+kubus rollout status deployment/web --timeout 20s >/dev/null
+expect "keeps configmap/settings-1 -n default: pod/web-" hashed 2
+eventually 20 "keeps configmap/settings-1 -n default: replicaset.apps/web-" hashed 2
+eventually 20 "configmap/settings-1 pruned" hashed 2 "revisionHistoryLimit: 0,"
+expect "configmap/settings-2 pruned" kubus apply -f - --prune -l part=web <<<"{apiVersion: v1, kind: ConfigMap, metadata: {name: last, labels: {part: web}}}"
+
 say "A guard that reverts has deleted no claim"
 claim guarded
 release 2 | kubus apply -f - --prune -l app=shop --confirm 1s >"$work/out" 2>&1
