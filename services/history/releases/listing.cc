@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -17,6 +18,7 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/outline/health.h"
 #include "services/history/references/references.h"
+#include "services/history/releases/site_faults.h"
 #include "services/history/undo/request.h"
 #include "services/history/undo/step.h"
 
@@ -26,6 +28,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr int64_t kSecondNs = 1'000'000'000;
+constexpr int64_t kSettledNs = 600 * kSecondNs;  // later faults don't count against a release
 // The work of one page.
 constexpr size_t kWindowReach = 1000, kMaxWindows = 5, kMaxInspected = 300, kMaxDescribed = 500;
 
@@ -153,7 +156,10 @@ class Lister {
       out->next = command->revision();
       if (described_ >= kMaxDescribed || (release && is_full(*out))) return;
       if (!release) continue;
-      for (Part& part : release->parts) inspect(&part);
+      for (Part& part : release->parts) {
+        inspect(&part);
+        inspect_requests(command->changes.front()->time(), &part);
+      }
       add_guard(&*release);
       add_undo(&*release);
       out->items.push_back(*std::move(release));
@@ -218,6 +224,37 @@ class Lister {
     if (part->key.kind->builtin_resource() != "cronjobs") part->state = state_of(*part);
   }
 
+  // Returns the first change of the next release in the part's namespace, or null.
+  const kit::EventView* next_release_beside(const Part& part) const {
+    for (const Command& later : window_.commands) {
+      auto counts = [&](const kit::EventView& change) {
+        return text_of(change->namespace_()) == part.key.ns && makes_release(later, change);
+      };
+      if (later.revision() > part.revision && std::ranges::any_of(later.changes, counts))
+        return &later.changes.front();
+    }
+    return nullptr;
+  }
+
+  // Ready Pods can fail all requests, as when an undo returns to code that no longer fits the data.
+  void inspect_requests(int64_t released_ns, Part* part) {
+    if (part->role != Part::Role::kWorkload || part->state != Part::State::kDone) return;
+    const kit::EventView* next = next_release_beside(*part);
+    const int64_t next_ns = next != nullptr ? (*next)->time() : INT64_MAX;
+    // A Problem opens a while after its start, and so maybe after an unrelated release.
+    for (const kit::EventView* end : std::set{next, successor_of(*part)}) {
+      const int64_t end_ns = end != nullptr ? (*end)->time() : source_.now_ns();
+      Result<Revision> at = Revision(end != nullptr ? (*end)->revision() - 1 : window_.end);
+      if (end_ns > released_ns + kSettledNs)
+        at = inquiry::revision_of(source_, {.time_ns = released_ns + kSettledNs});
+      if (!at) continue;
+      diagnosis::SourceView past(source_, *at, moment_at(end_ns));
+      part->requests =
+          std::max(part->requests, judge_sites(*at ? past : present_, part->key,
+                                               released_ns / kSecondNs, next_ns / kSecondNs));
+    }
+  }
+
   // Returns the first change of the next command that replaces the part's Pods, or null. That
   // command's migration can break the Pods before it replaces them.
   const kit::EventView* successor_of(const Part& part) const {
@@ -238,7 +275,6 @@ class Lister {
   // Judges a workload or Job as it was before its successor, or as it is now.
   Part::State state_of(const Part& part) {
     using enum Part::State;
-    constexpr int64_t kSettledNs = 600 * kSecondNs;
     const kit::EventView& own =
         *std::ranges::find(window_.changes, Revision(part.revision), &kit::EventView::revision);
     const kit::EventView* next = successor_of(part);

@@ -32,9 +32,11 @@ constexpr OutcomeWords kOutcomeWords[] = {
     {"Kept", "good", "kept by its guard"},
     {"JobFailed", "bad", "its Job failed"},
     {"Failed", "bad", "failed"},
+    {"Failed", "bad", "rolled out, but its requests failed"},
     {"RollingOut", "running", "rolling out"},
     {"Replaced", "neutral", "replaced before it was ready"},
     {"Unknown", "neutral", "unknown"},
+    {"Unproven", "warning", "rolled out, while requests failed"},
     {"RolledOut", "good", "rolled out, unguarded"},
     {"Applied", "neutral", "applied, unguarded"}};
 static_assert(std::size(kOutcomeWords) == static_cast<size_t>(Outcome::kApplied) + 1);
@@ -92,6 +94,9 @@ Outcome outcome_of(const Release& release) {
       return part.state == state && (!role || part.role == role);
     });
   };
+  auto has_requests = [&](Part::Requests requests) {
+    return std::ranges::count(release.parts, requests, &Part::requests) > 0;
+  };
   if (release.undone_at != 0)
     return release.undone_in_part ? Outcome::kPartlyUndone : Outcome::kUndone;
   std::optional<Outcome> judged = release.guard ? outcome_by(*release.guard) : std::nullopt;
@@ -100,12 +105,15 @@ Outcome outcome_of(const Release& release) {
   if (has(State::kFailed, Part::Role::kJob)) return Outcome::kJobFailed;
   // A confirmation alone has judged nothing.
   const bool is_only_confirmed = release.guard && release.guard->reason == "Confirmed";
-  if (judged && (!is_only_confirmed || !has(State::kFailed))) return *judged;
+  const bool fails = has(State::kFailed) || has_requests(Part::Requests::kFailing);
+  if (judged && (!is_only_confirmed || !fails)) return *judged;
   const std::optional<HelmRecord>& helm = release.command.helm;
   if (has(State::kFailed) || (helm && helm->status == "failed")) return Outcome::kFailed;
+  if (fails) return Outcome::kRequestsFail;
   if (has(State::kRunning) || (helm && helm->is_pending())) return Outcome::kRollingOut;
   if (has(State::kReplaced)) return Outcome::kReplaced;
   if (has(State::kUnknown)) return Outcome::kUnknown;
+  if (has_requests(Part::Requests::kDoubtful)) return Outcome::kRequestsDoubtful;
   return has(State::kDone, Part::Role::kWorkload) ? Outcome::kRolledOut : Outcome::kApplied;
 }
 

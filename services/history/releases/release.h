@@ -14,6 +14,8 @@ struct Part {
   enum class Action : uint8_t { kCreated, kChanged, kDeleted };
   // The progress of a rollout or Job. kReplaced: a later change came before its end.
   enum class State : uint8_t { kNone, kRunning, kDone, kFailed, kReplaced, kUnknown };
+  // Of a workload that has rolled out. kDoubtful: requests fail, perhaps for another reason.
+  enum class Requests : uint8_t { kFine, kDoubtful, kFailing };
 
   ObjectKey key = {};
   uint64_t revision = 0;
@@ -21,6 +23,7 @@ struct Part {
   Action action = Action::kChanged;
   State state = State::kNone;
   std::vector<std::string> images = {}, former_images = {};
+  Requests requests = Requests::kFine;
 };
 
 // The last recorded status of a Guard. `state` is empty if the history no longer has it.
@@ -52,9 +55,11 @@ enum class Outcome : uint8_t {
   kKept,
   kJobFailed,
   kFailed,
+  kRequestsFail,
   kRollingOut,
   kReplaced,
   kUnknown,
+  kRequestsDoubtful,
   kRolledOut,
   kApplied,
 };
