@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include "agents/ingress/routing/tls_secret.h"
 #include "agents/ingress/testing/objects.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::ingress {
 namespace {
@@ -70,6 +72,23 @@ TEST_F(CertificatesTest, AReservedHostGetsNoForeignCertificateOnAnyPort) {
   offer("ann", kRsa, {"shop.x"});
   EXPECT_EQ(lines(reserved), "bob2 *.x !shop.x;ann1 shop.x;");
   EXPECT_EQ(lines(reserved, 8443), "ann1 shop.x;");
+}
+
+TEST(ServedCertificate, IsValidOnlyForItsNamesAndItsTime) {
+  constexpr int64_t kNow = 1'800'000'000, kDay = 86'400;
+  const std::string pem =
+      pki::issue(pki::make_authority("ca", kNow).value(), {.common_name = "a",
+                                                           .dns_names = {"*.example.com"},
+                                                           .server = true,
+                                                           .now_unix_seconds = kNow,
+                                                           .days = 2})
+          .value()
+          .certificate_pem;
+  EXPECT_TRUE(is_valid_for(pem, "shop.example.com", kNow));
+  EXPECT_FALSE(is_valid_for(pem, "a.shop.example.com", kNow));
+  EXPECT_FALSE(is_valid_for(pem, "shop.example.com", kNow + 3 * kDay));
+  EXPECT_FALSE(is_valid_for(pem, "shop.example.com", kNow - 300 * kDay));
+  EXPECT_FALSE(is_valid_for("", "shop.example.com", kNow));
 }
 
 }  // namespace

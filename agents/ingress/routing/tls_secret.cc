@@ -159,6 +159,15 @@ TlsSecret read_tls_secret(const Object& secret) {
           .key_type = EVP_PKEY_get_base_id(X509_get0_pubkey(first.get()))};
 }
 
+bool is_valid_for(const std::string& pem, const std::string& host, int64_t now) {
+  const X509Certificate first(
+      PEM_read_bio_X509(reader_of(pem).get(), nullptr, no_password, nullptr));
+  ERR_clear_error();
+  return first && X509_check_host(first.get(), host.data(), host.size(), 0, nullptr) == 1 &&
+         ASN1_TIME_cmp_time_t(X509_get0_notBefore(first.get()), now) <= 0 &&
+         ASN1_TIME_cmp_time_t(X509_get0_notAfter(first.get()), now) >= 0;
+}
+
 Result<std::string> read_authority(const Object& object) {
   std::string certificates = rewritten_blocks<PEM_read_bio_X509, PEM_write_bio_X509, X509_free>(
       data_under(object, "ca.crt"));

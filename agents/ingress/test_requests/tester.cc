@@ -1,10 +1,24 @@
 #include "agents/ingress/test_requests/tester.h"
 
+#include <algorithm>
+
 #include "agents/ingress/config/test_socket.h"
 #include "agents/ingress/haproxy/socket.h"
+#include "agents/ingress/routing/tls_secret.h"
 #include "schemas/lib/base/check.h"
 
 namespace kubus::ingress {
+namespace {
+
+// The test socket has no TLS, because a second bind would make haproxy load all certificates twice.
+test_requests::Reply::Certificate check_certificates(const TestEntrance& entrance, int64_t now) {
+  using enum test_requests::Reply::Certificate;
+  if (entrance.certificates.empty()) return kNone;
+  auto is_valid = [&](const std::string& pem) { return is_valid_for(pem, entrance.host, now); };
+  return std::ranges::all_of(entrance.certificates, is_valid) ? kValid : kWrong;
+}
+
+}  // namespace
 
 void Tester::execute(test_requests::Order order, test_requests::Respond respond) {
   auto job = jobs_.insert(jobs_.end(), {std::move(order), std::move(respond), ports_.clock.now()});
@@ -68,6 +82,7 @@ void Tester::request(Job job, const Served& served, const Entries& entries) {
   auto entrance = entrance_of(served, job->order, target);
   if (!entrance) return;
   const std::string origin = (entrance->tls ? "https://" : "http://") + entrance->host;
+  const auto certificate = check_certificates(*entrance, ports_.clock.wall_seconds());
   for (size_t entry : entries) {
     if (!admit(job->order)) return;
     auto socket = connect_at(directory_, test_socket(entrance->port, entrance->address));
@@ -75,7 +90,8 @@ void Tester::request(Job job, const Served& served, const Entries& entries) {
     ++job->open;
     try_request(loop_, ports_.clock, *socket, test_request_text(*entrance, target.path),
                 target.text,
-                lifetime_.bind(std::bind_front(&Tester::on_response, this, job, entry, origin)));
+                lifetime_.bind(
+                    std::bind_front(&Tester::on_response, this, job, entry, origin, certificate)));
   }
 }
 
@@ -92,8 +108,10 @@ bool Tester::admit(const test_requests::Order& order) {
   return allowance.take(order.ns, ports_.clock.now());
 }
 
-void Tester::on_response(Job job, size_t entry, const std::string& origin, TestResponse response) {
+void Tester::on_response(Job job, size_t entry, const std::string& origin,
+                         test_requests::Reply::Certificate certificate, TestResponse response) {
   if (!response.target.empty()) {
+    response.reply.certificate = certificate;
     const std::string& path = job->order.targets[entry].path;
     // A redirect to the page itself is a loop, so no visitor gets a page.
     if (response.location == path || response.location == origin + path)

@@ -45,7 +45,8 @@ class Tester {
   void connect(Job job, const Served& served, const Entries& entries);
   void request(Job job, const Served& served, const Entries& entries);
   bool admit(const test_requests::Order& order);
-  void on_response(Job job, size_t entry, const std::string& origin, TestResponse response);
+  void on_response(Job job, size_t entry, const std::string& origin,
+                   test_requests::Reply::Certificate certificate, TestResponse response);
   void on_reply(Job job, size_t entry, test_requests::Reply reply);
   void respond_if_done(Job job);
 

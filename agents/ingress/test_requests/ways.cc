@@ -10,7 +10,10 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/host/node/endpoints.h"
 #include "services/common/net/messages/messages.h"
 
@@ -93,6 +96,33 @@ bool port_has_tls(const Served& served, const Entrance& entrance, uint16_t port)
   return port == served.settings.https_port;
 }
 
+// Such a host is meant to have TLS, even if its Secret is missing.
+bool lists_for_tls(const Object& route, const std::string& host) {
+  const boost::json::value spec = codec::part_to_value(route.kind(), route.bytes(), "spec");
+  return std::ranges::any_of(array_in(spec, "tls"), [&](const boost::json::value& entry) {
+    return std::ranges::any_of(array_in(entry, "hosts"), [&](const boost::json::value& name) {
+      return name.is_string() && host_includes(name.get_string(), host);
+    });
+  });
+}
+
+// Searches as haproxy does: by the name, by its wildcard, and then the default.
+std::vector<std::string> certificates_for(const Entrance& entrance, uint16_t port,
+                                          const std::string& host) {
+  const uint16_t listed_port = entrance.listeners.contains(port) ? port : 0;
+  for (const std::string& name : {host, "*" + host.substr(std::min(host.find('.'), host.size()))}) {
+    std::vector<std::string> out;
+    for (const Certificate& c : entrance.certificates) {
+      const bool on_port = c.port == listed_port || c.port == port;
+      if (on_port && std::ranges::count(c.hosts, name) > 0 &&
+          std::ranges::count(c.exceptions, host) == 0)
+        out.push_back(c.pem);
+    }
+    if (!out.empty()) return out;
+  }
+  return {value_or_empty(entrance.default_certificates, port)};
+}
+
 }  // namespace
 
 std::optional<TestEntrance> entrance_of(const Served& served, const test_requests::Order& order,
@@ -115,6 +145,10 @@ std::optional<TestEntrance> entrance_of(const Served& served, const test_request
   TestEntrance out{best.port, best.host, {}, port_has_tls(served, *entrance, best.port), address};
   if (out.host.empty()) out.host = served.settings.address;
   if (out.host.starts_with('*')) out.host = kTestClient + out.host.substr(1);
+  if (!best.host.empty() && (out.tls || lists_for_tls(object, out.host))) {
+    out.certificates =
+        certificates_for(*entrance, out.tls ? out.port : served.settings.https_port, out.host);
+  }
   for (const auto& [port, host, option] : candidates) {
     if (host == best.host && stays_in_namespace(served, order.ns, option.backend))
       out.backends.insert(

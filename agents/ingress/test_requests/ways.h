@@ -31,6 +31,9 @@ struct TestEntrance {
   std::set<std::string> backends;
   bool tls = false;
   std::string address = {};  // a key of Model::own_addresses; "": the node's
+  // What haproxy presents for the host, one for each type of key; "": the node's own certificate.
+  // Empty if the host isn't meant to have TLS.
+  std::vector<std::string> certificates = {};
 };
 
 struct PodEndpoint {

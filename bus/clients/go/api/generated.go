@@ -3639,6 +3639,7 @@ type GuardSpec struct {
 	Canary         bool            `json:"canary,omitempty" fb:"2"`
 	TestRequests   *TestPlan       `json:"testRequests,omitempty" fb:"3"`
 	Release        *GuardedRelease `json:"release,omitempty" fb:"4"`
+	JobWaitSeconds int32           `json:"jobWaitSeconds,omitempty" fb:"5"`
 }
 
 type GuardStatus struct {
@@ -3663,6 +3664,7 @@ type GuardStatus struct {
 	Rule           string              `json:"rule,omitempty" fb:"18"`
 	Partial        bool                `json:"partial,omitempty" fb:"19"`
 	OnlyClaimsLeft bool                `json:"onlyClaimsLeft,omitempty" fb:"20"`
+	Recovery       string              `json:"recovery,omitempty" fb:"21"`
 }
 
 type GuardedObject struct {
@@ -3713,6 +3715,7 @@ type TestBaseline struct {
 	Sent      int32       `json:"sent,omitempty" fb:"1"`
 	Answered  int32       `json:"answered,omitempty" fb:"2"`
 	Succeeded int32       `json:"succeeded,omitempty" fb:"3"`
+	Certified int32       `json:"certified,omitempty" fb:"4"`
 }
 
 type TestPath struct {

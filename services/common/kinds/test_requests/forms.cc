@@ -13,6 +13,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::array<std::string_view, 3> kResults{"Unknown", "Failed", "Answered"};  // by Kind
+constexpr std::array<std::string_view, 3> kCertificates{"", "Valid", "Wrong"};
 
 int int_in(const json::value& from, std::string_view key) {
   return static_cast<int>(std::clamp<int64_t>(number_in(from, key), 0, UINT16_MAX));
@@ -50,6 +51,7 @@ json::object to_json(const Plan& plan) {
                          {"sent", b.sent},
                          {"answered", b.answered},
                          {"succeeded", b.succeeded}});
+    if (b.certified > 0) baselines.back().as_object()["certified"] = b.certified;
   }
   return {{"paths", paths_json(plan.paths)}, {"baselines", std::move(baselines)}};
 }
@@ -68,6 +70,8 @@ json::object to_json(const std::vector<Reply>& replies) {
                    {"status", r.status},
                    {"hasText", r.has_text},
                    {"pod", r.pod}});
+    if (r.certificate != Reply::Certificate::kNone)
+      all.back().as_object()["certificate"] = kCertificates.at(static_cast<size_t>(r.certificate));
   }
   return {{"replies", std::move(all)}};
 }
@@ -76,7 +80,8 @@ Plan plan_from(const json::value& value) {
   Plan out{paths_in(value), {}};
   for (const json::value& v : array_in(value, "baselines")) {
     out.baselines.push_back({target_from(value_in(v, "target")), int_in(v, "sent"),
-                             int_in(v, "answered"), int_in(v, "succeeded")});
+                             int_in(v, "answered"), int_in(v, "succeeded"),
+                             int_in(v, "certified")});
   }
   return out;
 }
@@ -95,6 +100,9 @@ std::vector<Reply> replies_from(const json::value& value) {
                 .pod = string_in(v, "pod")};
     const auto* result = std::ranges::find(kResults, text_in(v, "result"));
     if (result != kResults.end()) reply.kind = static_cast<Reply::Kind>(result - kResults.begin());
+    const auto* certificate = std::ranges::find(kCertificates, text_in(v, "certificate"));
+    if (certificate != kCertificates.end())
+      reply.certificate = static_cast<Reply::Certificate>(certificate - kCertificates.begin());
     out.push_back(std::move(reply));
   }
   return out;

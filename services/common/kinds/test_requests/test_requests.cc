@@ -128,6 +128,7 @@ void Baseline::count(const Reply& reply) {
   if (reply.kind != Reply::Kind::kUnknown) ++sent;
   if (reply.answered()) ++answered;
   if (reply.succeeded()) ++succeeded;
+  if (reply.certificate == Reply::Certificate::kValid) ++certified;
 }
 
 std::vector<Target> targets_of(const Object& route_or_service, const std::vector<Path>& paths) {

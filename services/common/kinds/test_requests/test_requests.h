@@ -44,10 +44,13 @@ struct Reply {
     kFailed,
     kAnswered
   };
+  // kWrong: it doesn't name the host, or isn't valid at this time. kNone: the host has no TLS.
+  enum class Certificate : uint8_t { kNone, kValid, kWrong };
   Kind kind = Kind::kUnknown;
   uint16_t status = 0;   // 0 for a TCP connection
   bool has_text = true;  // also if none was asked for; never for a redirect to the page itself
   std::string pod = {};  // empty if the Ingress itself has answered
+  Certificate certificate = Certificate::kNone;
 
   bool answered() const { return kind == Kind::kAnswered && status < 500; }
   bool succeeded() const { return kind == Kind::kAnswered && status < 400 && has_text; }
@@ -75,7 +78,7 @@ struct Order {
 struct Baseline {
   Target target;
   int sent = 0;  // without the replies of the kind kUnknown
-  int answered = 0, succeeded = 0;
+  int answered = 0, succeeded = 0, certified = 0;
 
   void count(const Reply& reply);
   friend bool operator==(const Baseline&, const Baseline&) = default;

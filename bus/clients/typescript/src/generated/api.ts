@@ -476,15 +476,15 @@ export interface SupportedFeature { name: string }
 export interface TLSConfig { validation?: FrontendTLSValidation }
 export interface TLSPortConfig { port: number; tls?: TLSConfig }
 export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
-export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean; testRequests?: TestPlan; release?: GuardedRelease }
-export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string>; waitsFor?: string; successor?: string; rule?: string; partial?: boolean; onlyClaimsLeft?: boolean }
+export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean; testRequests?: TestPlan; release?: GuardedRelease; jobWaitSeconds?: number }
+export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string>; waitsFor?: string; successor?: string; rule?: string; partial?: boolean; onlyClaimsLeft?: boolean; recovery?: string }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface GuardedRelease { standingGuard?: string; revisions?: Array<number>; revertible?: Array<number>; exemption?: string; contents?: Array<ReleasedContent> }
 export interface ReleasedContent { group?: string; resource?: string; name?: string; before?: string; after?: string }
 export interface StandingGuard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: StandingGuardSpec; status: StandingGuardStatus }
 export interface StandingGuardSpec { application?: string; watchSeconds?: number }
 export interface StandingGuardStatus { writer?: SubscriptionWriter; state?: string; message?: string; position?: number }
-export interface TestBaseline { target?: TestTarget; sent?: number; answered?: number; succeeded?: number }
+export interface TestBaseline { target?: TestTarget; sent?: number; answered?: number; succeeded?: number; certified?: number }
 export interface TestPath { host?: string; path?: string; text?: string }
 export interface TestPlan { paths?: Array<TestPath>; baselines?: Array<TestBaseline> }
 export interface TestTarget { resource?: string; name?: string; host?: string; path?: string; text?: string; port?: number }
@@ -1154,15 +1154,15 @@ export const layouts = {
   TLSConfig: '0:validation:FrontendTLSValidation',
   TLSPortConfig: '0:port:i32:0 1:tls:TLSConfig',
   Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
-  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool 3:testRequests:TestPlan 4:release:GuardedRelease',
-  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string 16:waitsFor:string 17:successor:string 18:rule:string 19:partial:bool 20:onlyClaimsLeft:bool',
+  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool 3:testRequests:TestPlan 4:release:GuardedRelease 5:jobWaitSeconds:i32',
+  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string 16:waitsFor:string 17:successor:string 18:rule:string 19:partial:bool 20:onlyClaimsLeft:bool 21:recovery:string',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   GuardedRelease: '0:standingGuard:string 1:revisions:*i64 2:revertible:*i64 3:exemption:string 4:contents:*ReleasedContent',
   ReleasedContent: '0:group:string 1:resource:string 2:name:string 3:before:string 4:after:string',
   StandingGuard: '0:metadata:ObjectMeta:0 1:spec:StandingGuardSpec:0 2:status:StandingGuardStatus:0',
   StandingGuardSpec: '0:application:string 1:watchSeconds:i32',
   StandingGuardStatus: '0:writer:SubscriptionWriter 1:state:string 2:message:string 3:position:i64',
-  TestBaseline: '0:target:TestTarget 1:sent:i32 2:answered:i32 3:succeeded:i32',
+  TestBaseline: '0:target:TestTarget 1:sent:i32 2:answered:i32 3:succeeded:i32 4:certified:i32',
   TestPath: '0:host:string 1:path:string 2:text:string',
   TestPlan: '0:paths:*TestPath 1:baselines:*TestBaseline',
   TestTarget: '0:resource:string 1:name:string 2:host:string 3:path:string 4:text:string 5:port:i32',
