@@ -107,7 +107,11 @@ class Check {
     kept::Gauges gauges(session_, fetch_for(session_));
     bool over =
         observer_->facts().subjects.empty() || now() >= until_.value_or(changed_ + task_.time);
-    auto verdict = observer_->poll(session_, {over, &gauges, task_.send_tests, rollback_});
+    auto verdict = observer_->poll(session_, {.time_is_over = over,
+                                              .gauges = &gauges,
+                                              .send = task_.send_tests,
+                                              .later = rollback_,
+                                              .job_wait_seconds = task_.job_wait_seconds});
     if (!verdict) return verdict.error();
     std::string text = to_text(*verdict, verdict->subject ? name_of(*verdict->subject) : "");
     if (runs) {

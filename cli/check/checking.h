@@ -21,6 +21,7 @@ struct Task {
   std::FILE* progress = stdout;                   // also gets the command's output
   std::optional<test_requests::Plan> tests = {};  // for scope.ns; not set: none are sent
   test_requests::Sender send_tests = {};
+  std::optional<int64_t> job_wait_seconds = {};
 };
 
 enum class Ending : uint8_t { kGood, kBad, kOtherCause, kUnproven, kCommandFailed, kUnchanged };

@@ -22,7 +22,9 @@
 #include "cli/streams/pod_streams.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/history/undo/undo.h"
+#include "services/history/verdict/aftermath.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -231,6 +233,13 @@ class Attempt {
     return repeat_tests(session_, call_, *guard, std::chrono::seconds(options_.guard.watch));
   }
 
+  bool is_reverted() const {
+    if (guard_.kind == nullptr) return false;
+    const auto guard = session_.get(guard_);
+    const std::string state = guard ? guard->field("status.state").value_or("") : "";
+    return state == guards::kReverting || state == guards::kReverted;
+  }
+
   // With its revision: after another try, `last` would mean that one.
   void name_way_back(Status* result) const {
     const auto last = last_change_by_person_in(session_, place_.ns);
@@ -239,6 +248,8 @@ class Attempt {
     if (!changes || changes->empty() ||
         !text_of(changes->front()->request_id()).contains(group_of_command(session_)))
       return;
+    // After a revert, the Guard's message has this advice.
+    if (is_reverted() || !verdict::may_have_changed_data(session_, *changes)) return;
     const auto hint = fmt::format("To revert the files too: kubus undo {} --with-data", *last);
     if (*result) return fmt::print(stderr, "{}\n", hint);
     result->error().message += "\n  " + hint;

@@ -43,13 +43,14 @@ constexpr std::chrono::seconds kGuardReportTime{30};
 // five minutes.
 constexpr std::chrono::minutes kGuardOvertime{6};
 
-Result<int64_t> guard_seconds(const Invocation& call, const char* option) {
+Result<int64_t> guard_seconds(const Invocation& call, const char* option,
+                              std::chrono::seconds least = std::chrono::seconds(1)) {
   if (!call.options.given(option)) return 0;
   auto time = parse_duration(call.options.text(option));
-  if (!time || *time < std::chrono::seconds(1) ||
-      *time > std::chrono::seconds(guards::kMaxSeconds)) {
-    return Error(Code::kBadRequest, fmt::format("--{} must be a time from 1s to 1h, not \"{}\"",
-                                                option, printable(call.options.text(option))));
+  if (!time || *time < least || *time > std::chrono::seconds(guards::kMaxSeconds)) {
+    return Error(Code::kBadRequest,
+                 fmt::format("--{} must be a time from {}s to 1h, not \"{}\"", option,
+                             least.count(), printable(call.options.text(option))));
   }
   return std::chrono::ceil<std::chrono::seconds>(*time).count();
 }
@@ -112,6 +113,12 @@ class GuardFollower {
         began_ + std::chrono::seconds(std::max(times_.watch, times_.confirm)) + kGuardOvertime;
     do {
       auto guard = session_.get(key_);
+      if (guard && guard->field("status.recovery") == guards::kChecking) {
+        if (!reverted_) reverted_ = *guard;
+        say_once(name_ + ": after its revert, it checks the requests for up to a minute");
+        continue;
+      }
+      if (!guard && reverted_) break;
       if (!guard && guard.error().code == Code::kNotFound)
         return Error(Code::kNotFound, name_ + " was deleted, so nothing guards the changes");
       if (guard && guards::has_ended(guard->field("status.state").value_or("")))
@@ -124,6 +131,7 @@ class GuardFollower {
       if (!guard && !session_.interrupted())
         say_once(fmt::format("{} goes on, but can't be read: {}", name_, guard.error().message));
     } while (now() < limit && session_.run_for(kGuardPollTime));
+    if (reverted_) return end(reverted_, tally);
     return Error(Code::kTimeout,
                  fmt::format("{0}; {1} goes on in the cluster, and `kubus describe {1}` shows it",
                              session_.interrupted() ? "interrupted" : "no result yet", name_));
@@ -282,7 +290,7 @@ class GuardFollower {
       if (!earlier) return earlier.error();
       if (*earlier) return follow_earlier(*earlier);
     }
-    if (!value_in(status, "problem").is_null()) explain(guard, status);
+    if (!value_in(status, "problem").is_null()) explain(reverted_ ? reverted_ : guard, status);
     std::string result = name_ + ": " + printable(text_in(status, "message"));
     std::string_view state = text_in(status, "state");
     if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)
@@ -309,11 +317,25 @@ class GuardFollower {
   std::string name_;  // "guard/apply-x7k2p -n shop"
   std::FILE* out_;    // not the stream of the objects that -o prints
   bus::Instant began_, reported_;
+  Object reverted_;  // the Guard as its revert has left it, if it went on to check the requests
   bool started_ = false, holds_ = false;
   std::set<std::string> said_;
 };
 
 }  // namespace
+
+void add_job_wait_option(Options* options) {
+  options->text(
+      "job-wait", "TIME",
+      "Wait for the change's Jobs up to this time, and then judge without them (default 10m)");
+}
+
+Result<std::optional<int64_t>> job_wait_of(const Invocation& call) {
+  if (!call.options.given("job-wait")) return std::optional<int64_t>();
+  const auto seconds = guard_seconds(call, "job-wait", std::chrono::seconds(0));
+  if (!seconds) return seconds.error();
+  return std::optional(*seconds);
+}
 
 void add_guard_options(Options* options) {
   options->text("guard", "TIME",
@@ -324,6 +346,7 @@ void add_guard_options(Options* options) {
   options->text("confirm", "TIME",
                 "Revert the command unless `kubus confirm` follows in this time");
   options->flag("no-snapshot", "Take no snapshot of the application's claims before the changes");
+  add_job_wait_option(options);
   add_test_options(options);
 }
 
@@ -332,6 +355,9 @@ Result<GuardTimes> guard_times_of(const Invocation& call) {
   if (!watch || !confirm) return (watch ? confirm : watch).error();
   bool canary = call.options.flag("canary");
   if (canary && *watch == 0) return Error(Code::kBadRequest, "--canary needs --guard TIME");
+  const auto job_wait = job_wait_of(call);
+  if (!job_wait) return job_wait.error();
+  if (*job_wait && *watch == 0) return Error(Code::kBadRequest, "--job-wait needs --guard TIME");
   auto tests = test_options_of(call);
   if (!tests) return tests.error();
   if (tests->is_demanded() && *watch == 0)
@@ -368,6 +394,8 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
   if (times.watch != 0) make_object(guard, "spec")["watchSeconds"] = times.watch;
   if (times.confirm != 0) make_object(guard, "spec")["confirmSeconds"] = times.confirm;
   if (times.canary) make_object(guard, "spec")["canary"] = true;
+  if (const auto wait = job_wait_of(call); wait && *wait)
+    make_object(guard, "spec")["jobWaitSeconds"] = **wait;
   if (Status s = times.canary ? check_canaries(steps, key.ns) : Status(); !s) return s.error();
   // The Guard of a new namespace lies in another one, whose sites the command doesn't concern.
   auto is_beside_guard = [&](const ApplyStep& step) { return step.manifest.key.ns == key.ns; };

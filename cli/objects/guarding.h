@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,10 @@ struct GuardTimes {
   bool has_snapshots = false;  // the command has taken some
   explicit operator bool() const { return watch != 0 || confirm != 0; }
 };
+
+// The option --job-wait, which `check` has too. In seconds; nullopt: it isn't given.
+void add_job_wait_option(Options* options);
+Result<std::optional<int64_t>> job_wait_of(const Invocation& call);
 
 void add_guard_options(Options* options);
 // kBadRequest: a time is malformed, under a second or over an hour.

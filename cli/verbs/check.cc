@@ -8,6 +8,7 @@
 #include "cli/command/remote.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/baselines.h"
+#include "cli/objects/guarding.h"
 #include "cli/output/pretty_json.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -41,6 +42,7 @@ void declare(Options* options) {
   options->text("release", "NAME",
                 "Judge only the objects of this Helm release or Argo CD application");
   add_namespace_options(options);
+  add_job_wait_option(options);
   add_test_options(options);
   options->list("allow", "RESULT", "Exit with 0 also for unchanged, unproven or other-cause");
   options->text("output,o", "FORMAT", "text or json", "text");
@@ -152,6 +154,9 @@ Status run(const Invocation& call) {
                    *time,
                    call.words,
                    call.options.text("output") == "text" ? stdout : stderr};
+  const auto job_wait = job_wait_of(call);
+  if (!job_wait) return job_wait.error();
+  task.job_wait_seconds = *job_wait;
   auto session = open_session(call);
   if (!session) return session.error();
   (*session)->hide_warnings_of_dry_runs();

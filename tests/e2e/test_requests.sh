@@ -196,6 +196,7 @@ serves_again() {
 expect "the changes stay" ann apply --guard 5s --test-path '/ by http' -f - < <(web 202)
 web 500 >"$work/broken.yaml"
 is_bad ann apply --guard 20s -f "$work/broken.yaml"
+expect "Requests succeed after the revert" cat "$work/out"
 serves_again
 service inner 8080 | ann apply -f - >/dev/null
 eventually 10 Answered connect inner
@@ -205,6 +206,29 @@ is_bad ann check --for 20s -- "$bin/kubus" apply --kubeconfig "$work/ann" -n sho
 eventually 10 "its test requests count too" ann why ingress/web
 expect "cause  ann changed deployment/web" ann why ingress/web
 expect "ingress/web: " ann why
+
+say "A certificate for another host is stopped"
+ann apply -f - >/dev/null < <(web 202)
+serves_again
+# certificate HOST: the Secret safe, with a new certificate.
+certificate() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext "subjectAltName=DNS:$1" \
+    -keyout "$work/$1.key" -out "$work/$1.crt" 2>/dev/null
+  echo "{apiVersion: v1, kind: Secret, metadata: {name: safe}, data: {tls.crt: $(base64 -w0 "$work/$1.crt"), tls.key: $(base64 -w0 "$work/$1.key")}}"
+}
+visit_safely() { curl -s -m 3 --cacert "$work/safe.example.crt" --resolve safe.example:443:192.0.2.10 https://safe.example/; }
+{ certificate safe.example; site safe web "" / "tls: [{hosts: [safe.example], secretName: safe}],"; } | ann apply -f - >/dev/null
+eventually 20 "by https" visit_safely
+is_bad ann apply --guard 5s -f - < <(certificate other.example)
+expect "ingress/safe no longer has a certificate that is valid" cat "$work/out"
+eventually 20 "by https" visit_safely
+
+say "A check waits for a Job only as long as it is told"
+echo "{apiVersion: batch/v1, kind: Job, metadata: {name: long}, spec: {template: {spec: {restartPolicy: Never,
+  terminationGracePeriodSeconds: 0, containers: [{name: c, image: 'kubus.local/web:1', command: [sleep, '900']}]}}}}" >"$work/job.yaml"
+expect "hasn't finished within 2s, the limit of --job-wait" \
+  ann check --for 1s --job-wait 2s -- "$bin/kubus" apply --kubeconfig "$work/ann" -n shop -f "$work/job.yaml"
+refuse "--job-wait needs --guard" ann apply --job-wait 2s -f "$work/job.yaml"
 
 say "Their rate is limited"
 expect "up to 100 targets" connect closed 101

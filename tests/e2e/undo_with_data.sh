@@ -125,6 +125,11 @@ ann undo last --with-data --yes
 equal "one two" rows
 equal /two ann compose exec -T web sh -c pwd </dev/null
 
+say "a release that has started no container gets no such advice"
+ROW=two MEMORY=9000g up --no-deps web --guard 30s >out 2>&1 || true
+expect "it reverted the changes" cat out
+lacks "--with-data" cat out
+
 say "a guarded command finds a database that it doesn't touch, and its Pods never see the reverted files"
 lacks pvc/ api good --guard 1s
 equal 0 releases files-ledger-0

@@ -200,4 +200,31 @@ Decision decide(const Guard& guard, const Succession& later, const Observation& 
                  std::min(next, guard.confirm_by));
 }
 
+Decision decide_recovery(const Guard& guard, const Aftermath& seen) {
+  constexpr int64_t kMaxSeconds = 60, kStartSeconds = 20, kFigureSeconds = 6;
+  auto ending = [&](Recovery result, const std::string& sentence) {
+    Decision out{guard.status};
+    out.status.recovery = result;
+    out.status.message += sentence;
+    return out;
+  };
+  const verdict::SiteHealth site = seen.site.value_or(verdict::SiteHealth());
+  const bool has_returned = seen.returned_at != 0;
+  const bool is_over = !seen.site || seen.now >= guard.status.end_time + kMaxSeconds;
+  // The visitors' figures arrive later than the replies to test requests.
+  if (has_returned && site.works && seen.now >= seen.returned_at + kFigureSeconds)
+    return ending(Recovery::kRepaired, ". Requests succeed after the revert");
+  // A program without a probe needs a moment to listen.
+  if (site.failing && (is_over || (has_returned && seen.now >= seen.returned_at + kStartSeconds))) {
+    return ending(
+        Recovery::kStillFailing,
+        fmt::format(". After the revert, {} still fails {} of {} requests{}{}",
+                    text::name_of(guard.entry_for(*site.failing, {})), site.failures.bad,
+                    site.failures.all, has_returned ? "" : ", while its Pods are returning",
+                    seen.lacks_snapshot ? text::kNoSnapshot : ""));
+  }
+  if (!is_over) return {guard.status, seen.now + kPollSeconds};
+  return ending(Recovery::kUnproven, ". Nothing shows yet that requests succeed after the revert");
+}
+
 }  // namespace kubus::controllers::guard

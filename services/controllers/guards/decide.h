@@ -6,6 +6,7 @@
 
 #include "services/controllers/guards/state.h"
 #include "services/controllers/guards/succession.h"
+#include "services/history/verdict/aftermath.h"
 
 namespace kubus::controllers::guard {
 
@@ -43,6 +44,17 @@ struct Observation {
   bool replaced_unproven = false;  // see verdict::was_replaced_unproven()
 };
 Decision decide(const Guard& guard, const Succession& later, const Observation& seen);
+
+// What a Guard sees after its revert.
+struct Aftermath {
+  int64_t now = 0;
+  int64_t returned_at =
+      0;  // since when the reverted workloads have been rolled out; 0: they aren't
+  std::optional<verdict::SiteHealth> site = {};  // not set: it can no longer check
+  bool lacks_snapshot = false;                   // of data that the command may have changed
+};
+// For a Guard whose recovery is kChecking.
+Decision decide_recovery(const Guard& guard, const Aftermath& seen);
 
 ObjectKey held_deployment(const Guard& guard, const Entry& held);
 

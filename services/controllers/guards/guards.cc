@@ -24,6 +24,7 @@ constexpr int64_t kKeepEndedSeconds = 3600;
 std::optional<int64_t> expiry_of(const Object& guard) {
   const auto* status = guard.as<guards::v1::Guard>()->status();
   if (status == nullptr || !guards::has_ended(text_of(status->state()))) return std::nullopt;
+  if (text_of(status->recovery()) == guards::kChecking) return std::nullopt;
   return status->end_time().value_or(0) + kKeepEndedSeconds;
 }
 

@@ -222,8 +222,11 @@ class Reversion {
     auto enter = [&](State state, const std::string& message) {
       status_.enter(state, status_.reason, message + because, stored_.now());
     };
+    status_.recovery = Recovery::kNotChecked;
     if (!complete) return enter(State::kReverting, "it is reverting the changes, because ");
-    because += text::data_hint(stored_.guard);
+    because += order_.data_hint;
+    if (order_.checks_recovery && (wrote || !status_.partial))
+      status_.recovery = Recovery::kChecking;
     if (!status_.partial) return enter(State::kReverted, "it reverted the changes, because ");
     if (wrote) return enter(State::kReverted, "it reverted the changes in part, because ");
     enter(State::kFailed, "no change can be reverted, so all stay; ");

@@ -15,6 +15,8 @@ struct RevertOrder {
   const verdict::Facts& facts;
   // Returns all claims, Guards and objects with owners.
   const std::function<Result<std::vector<Object>>()>& dependents;
+  std::string data_hint;  // ends the message
+  bool checks_recovery = false;
 };
 
 // After an error, call it again in a later round. It sets `refused_since` if the store refuses the

@@ -9,9 +9,11 @@
 #include "schemas/lib/patch/rollback.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/controllers/guards/postponed.h"
 #include "services/controllers/guards/revert.h"
 #include "services/controllers/guards/sparing.h"
+#include "services/controllers/guards/text.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/verdict/compared_requests.h"
 
@@ -31,6 +33,27 @@ class Round {
     if (!instead) return done.error();
     if (Status s = stored_.write(instead->status); !s) return s.error();
     return instead->next_round;
+  }
+
+  // A new leader lacks the facts from before the revert, so it doesn't go on with this check.
+  Result<int64_t> check_recovery() {
+    Aftermath& seen = found_.aftermath;
+    seen.now = stored_.now();
+    seen.site.reset();
+    const verdict::Poll poll{.time_is_over = true, .gauges = &gauges_, .send = ports_.send_tests};
+    // For that read, the store checks the writer's rights to test requests.
+    if (found_.observer && inquiry::read_object(stored_.writer, stored_.guard.key) &&
+        found_.observer->poll(ports_.cluster, poll)) {
+      const verdict::Facts& facts = found_.observer->facts();
+      const bool is_rolling = std::ranges::any_of(facts.subjects, [](const auto& one) {
+        return verdict::can_restart(*one.first.kind) && !one.second.now.finished;
+      });
+      if (is_rolling || seen.returned_at == 0) seen.returned_at = is_rolling ? 0 : seen.now;
+      seen.site = site_health(facts, std::max(seen.returned_at, stored_.guard.status.end_time));
+    }
+    const Decision decision = decide_recovery(stored_.guard, seen);
+    if (Status s = stored_.write(decision.status); !s) return s.error();
+    return decision.next_round;
   }
 
  private:
@@ -118,7 +141,8 @@ class Round {
                        .later = {later_.taken, later_.ended, later_.stay},
                        .earlier = predecessors(ports_.guards, guard, found_.command.watched),
                        .leading_since = ports_.leading_since,
-                       .running_since = ports_.figures.listens_since()};
+                       .running_since = ports_.figures.listens_since(),
+                       .job_wait_seconds = guard.job_wait_seconds};
     for (const Entry& held : guard.status.held) poll.held.insert(held_deployment(guard, held));
     auto verdict = found_.observer->poll(ports_.cluster, poll);
     if (!verdict) return verdict.error();
@@ -172,12 +196,52 @@ class Round {
   Status execute(const Decision& decision) {
     const GuardStatus& next = decision.status;
     if (next.reason == Reason::kNoProblem || next.reason == Reason::kConfirmed) return keep(next);
+    if (next.reason == Reason::kUnproven) return give_up(next);
     if (next.state != State::kReverting) return stored_.write(next);
     if (stored_.guard.status.state != State::kReverting) found_.to_revert = decision;
     found_.to_revert.status = next;
-    return revert(
-        {found_.to_revert, found_.command, later_, found_.observer->facts(), ports_.dependents},
-        &stored_, &found_.refused_since);
+    const verdict::Facts& facts = found_.observer->facts();
+    const bool has_run = may_have_changed_data();
+    found_.aftermath.lacks_snapshot = has_run && !has_snapshots();
+    const verdict::SiteHealth site = site_health(facts, facts.changed_at);
+    // An earlier Guard that waits for this one judges the site itself.
+    const bool checks =
+        next.reason == Reason::kProblem && site.has_requests && (has_run || site.failing) &&
+        predecessors(ports_.guards, stored_.guard, found_.command.watched).undecided.empty();
+    return revert({found_.to_revert, found_.command, later_, facts, ports_.dependents,
+                   has_run && has_snapshots() ? data_hint() : "", checks},
+                  &stored_, &found_.refused_since);
+  }
+
+  Status give_up(GuardStatus unproven) {
+    if (has_snapshots() && may_have_changed_data()) {
+      unproven.message += data_hint();
+    } else if (unproven.rule == verdict::kOldPodsBroken && may_have_changed_data()) {
+      unproven.message += text::kNoSnapshot;
+    }
+    return stored_.write(unproven);
+  }
+
+  bool may_have_changed_data() const {
+    return verdict::may_have_changed_data(ports_.cluster, found_.command.changes,
+                                          found_.command.watched);
+  }
+
+  bool has_snapshots() const {
+    return stored_.guard.object.annotation(snapshots::kBeforeCommand).has_value();
+  }
+
+  std::string data_hint() {
+    const Guard& guard = stored_.guard;
+    const auto all = inquiry::read_objects(stored_.writer, {&snapshots::kind(), guard.key.ns, {}},
+                                           "", "", Revision());
+    std::vector<std::string> names;
+    for (const Object& one : all ? *all : std::vector<Object>()) {
+      if (one.annotation(snapshots::kBeforeCommand) ==
+          guard.object.annotation(snapshots::kBeforeCommand))
+        names.push_back(guard.entry_for(one.key(), {}).name);
+    }
+    return text::data_hint(guard, names);
   }
 
   // An older Problem causes no revert, so while it lasts, nothing shows that the command works.
@@ -235,6 +299,8 @@ Result<int64_t> run_round(const RoundPorts& ports, const ObjectKey& guard, Findi
   if (!object) return object.error();
   if (findings->uid != object->uid()) *findings = {.uid = std::string(object->uid())};
   const Guard stored = read_guard(*object);
+  if (stored.status.recovery == Recovery::kChecking)
+    return Round(ports, stored, findings).check_recovery();
   if (stored.status.has_ended()) return 0;
   return Round(ports, stored, findings).run();
 }

@@ -1,5 +1,5 @@
-// One step of a Guard that hasn't ended: reads what decide.h needs, and executes the decision.
-// Blocking.
+// One step of a Guard that hasn't ended, or that checks the requests after its revert: reads what
+// decide.h needs, and executes the decision. Blocking.
 #pragma once
 
 #include <functional>
@@ -26,6 +26,7 @@ struct Findings {
   Decision to_revert;     // for the details that the status lacks, while it is Reverting
   int64_t polled_at = 0;  // Unix seconds
   std::optional<int64_t> refused_since;  // see revert()
+  Aftermath aftermath;
 };
 
 struct RoundPorts {

@@ -23,6 +23,8 @@ constexpr std::array kReasonNames{"",          "Problem",    "NotConfirmed", "No
                                   "Unproven",  "Superseded", "Forbidden",    "Error"};
 constexpr std::array kWaitNames{"Nothing", "Time",      "Verdict", "Confirmation",
                                 "Login",   "Successor", "Decision"};
+constexpr std::array<std::string_view, 5> kRecoveryNames{"", guards::kChecking, "Repaired",
+                                                         "StillFailing", "Unproven"};
 
 // An unknown name is the first value.
 template <class Enum>
@@ -79,7 +81,8 @@ GuardStatus status_from(const guards::v1::GuardStatus& stored) {
                   .restarted = entries_from(stored.restarted()),
                   .left = entries_from(stored.left()),
                   .held = entries_from(stored.held()),
-                  .sound_rules = strings_of(stored.sound_rules())};
+                  .sound_rules = strings_of(stored.sound_rules()),
+                  .recovery = value_named<Recovery>(kRecoveryNames, stored.recovery())};
   if (stored.problem() != nullptr) out.problem = entry_from(stored.problem());
   if (stored.waits_for() == nullptr) read_former_message(&out);
   return out;
@@ -169,6 +172,7 @@ Guard read_guard(const Object& object) {
   const auto* status = whole->status();
   if (whole->spec() == nullptr || status == nullptr) return out;
   out.watch_seconds = whole->spec()->watch_seconds().value_or(0);
+  out.job_wait_seconds = whole->spec()->job_wait_seconds();
   out.canary = whole->spec()->canary().value_or(false);
   if (const auto* writer = status->writer())
     out.writer = {string_of(writer->name()), writer->actor().value_or(false)};
@@ -197,6 +201,8 @@ boost::json::object patch_of(const GuardStatus& status) {
                           {"soundRules", field_of(status.sound_rules)}};
   if (status.problem) out["problem"] = field_of(*status.problem);
   if (status.has_ended()) out["endTime"] = time_text(status.end_time);
+  if (status.recovery != Recovery::kNotChecked)
+    out["recovery"] = kRecoveryNames.at(static_cast<size_t>(status.recovery));
   if (status.partial) {
     out["partial"] = true;
     out["onlyClaimsLeft"] = status.only_claims_left;
@@ -214,6 +220,8 @@ bool is_valid_step(bus::Log& log, const GuardStatus& last, const GuardStatus& ne
          KUBUS_HOLDS(log, next.has_ended() == (next.end_time != 0)) &&
          KUBUS_HOLDS(log, !next.has_ended() || next.waits_for == Wait::kNothing) &&
          KUBUS_HOLDS(log, next.successor.empty() || next.waits_for == Wait::kSuccessor) &&
+         KUBUS_HOLDS(log,
+                     next.recovery == Recovery::kNotChecked || next.state == State::kReverted) &&
          KUBUS_HOLDS(log, next.held.empty() || next.state == State::kWatching) &&
          KUBUS_HOLDS(log, next.waits_for != Wait::kDecision || !next.held.empty());
 }

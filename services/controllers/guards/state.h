@@ -43,6 +43,9 @@ enum class Wait : uint8_t {
   kDecision,  // by a person: it can no longer judge, but holds a canary
 };
 
+// What became of the requests after a revert.
+enum class Recovery : uint8_t { kNotChecked, kChecking, kRepaired, kStillFailing, kUnproven };
+
 struct Entry {
   std::string name = {};
   Revision revision = {};
@@ -64,6 +67,7 @@ struct GuardStatus {
   std::optional<Entry> problem;
   std::vector<Entry> watched, restarted, left, held;
   std::vector<std::string> sound_rules;
+  Recovery recovery = Recovery::kNotChecked;
 
   bool has_ended() const { return state >= State::kKept; }
   // Enters Reverting or a final state, which ends all waiting and holding.
@@ -80,6 +84,7 @@ struct Guard {
   int64_t created = 0, watch_seconds = 0, watch_until = 0;
   int64_t confirm_by = 0;  // 0 after a confirmation
   bool confirmed = false, deleted = false, canary = false;
+  std::optional<int64_t> job_wait_seconds;
   GuardStatus status;
   std::optional<guards::GuardedRelease> release = {};  // if a standing guard has created it
 

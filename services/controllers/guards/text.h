@@ -2,11 +2,12 @@
 #pragma once
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <string>
+#include <vector>
 
-#include "services/common/kinds/storage/snapshots.h"
 #include "services/controllers/guards/state.h"
 
 namespace kubus::controllers::guard::text {
@@ -24,12 +25,14 @@ inline std::string undo_hint(const Guard& guard) {
   return fmt::format("`kubus undo {} --dry-run` shows why", guard.first.value());
 }
 
-// Ends a bad verdict if the command has taken snapshots.
-inline std::string data_hint(const Guard& guard) {
-  if (!guard.object.annotation(snapshots::kBeforeCommand)) return "";
-  return fmt::format(". The files stay as they are; `kubus undo {} --with-data` reverts them",
-                     guard.first.value());
+// Ends a message if the command has taken snapshots, and may have changed the data since.
+inline std::string data_hint(const Guard& guard, const std::vector<std::string>& snapshots) {
+  return fmt::format(". The files stay as they are; `kubus undo {} --with-data` reverts them{}{}",
+                     guard.first.value(), snapshots.empty() ? "" : " to ",
+                     fmt::join(snapshots, ", "));
 }
+inline constexpr const char* kNoSnapshot =
+    ". The new version has run and may have changed the data, of which the command has no snapshot";
 
 // Says why it reverts, as far as the status shows that.
 inline std::string fault(const GuardStatus& status) {

@@ -20,10 +20,19 @@ namespace {
 using requests::Sample;
 using requests::Tally;
 
+constexpr std::string_view kGoodAtFirst = "GoodAtFirst";
+
 bool has_new_pods(const Facts& facts) {
   return std::ranges::any_of(facts.subjects, [](const auto& one) {
     return std::ranges::any_of(one.second.rollout.pods, &releases::PodLife::is_new);
   });
+}
+
+// Whether a change of the object affects Pods that stay, and its revert ends that effect.
+bool reaches_old_pods(const ObjectKey& key) {
+  const std::string_view resource = key.kind->builtin_resource();
+  return resource == "networkpolicies" || resource == "services" || requests::is_route(resource) ||
+         diagnosis::is_custom(*key.kind);
 }
 
 // One way in which requests go wrong.
@@ -115,8 +124,7 @@ class RequestCase {
         Row{"OldPodsFail", kUnproven, &RequestCase::is_fault_shared, "but the old Pods failed too"},
         Row{"Scanner", kUnproven, &RequestCase::has_scanner,
             "but a client came that asks for what doesn't exist"},
-        Row{"GoodAtFirst", kUnproven, &RequestCase::was_good_at_first,
-            "but answered well at first"},
+        Row{kGoodAtFirst, kUnproven, &RequestCase::was_good_at_first, "but answered well at first"},
         Row{"OtherChange", kUnproven, &RequestCase::follows_other_change,
             "but another change in the namespace came before that"},
         Row{"PageRemoved", kUnproven, &RequestCase::may_be_meant, "which used to be answered"},
@@ -209,16 +217,14 @@ class RequestCase {
 
   // The old Pods can also fail by the change, as when it breaks their backend.
   bool is_fault_shared() const {
-    auto reaches_old_pods = [](const ObjectKey& key) {
-      std::string_view resource = key.kind->builtin_resource();
-      return resource == "networkpolicies" || resource == "jobs" || resource == "services" ||
-             requests::is_route(resource) || diagnosis::is_custom(*key.kind);
+    auto affects_old_pods = [](const ObjectKey& key) {
+      return reaches_old_pods(key) || key.kind->builtin_resource() == "jobs";
     };
     auto is_other_rollout = [&](const auto& entry) {
       return entry.second.rollout.rolls() && !renewed_.contains(entry.first);
     };
     return old_pods_fail() && !facts_.follows_bad &&
-           std::ranges::none_of(facts_.written, reaches_old_pods) &&
+           std::ranges::none_of(facts_.written, affects_old_pods) &&
            std::ranges::none_of(facts_.subjects, is_other_rollout);
   }
 
@@ -333,6 +339,38 @@ std::vector<Verdict> judge_requests(const Facts& facts, const RuleName& name,
       out.push_back(std::move(one));
   }
   return out;
+}
+
+std::optional<Verdict> judge_old_pods(const Facts& facts, const RuleName& name,
+                                      const RuleSamples& samples) {
+  if (!facts.time_is_over || facts.follows_bad || !samples.after.empty()) return std::nullopt;
+  auto has_served = [](const releases::PodLife& pod) { return pod.is_new && pod.first_ready != 0; };
+  bool is_stalled = false, has_rolled_out = false, calls_changed_backend = false;
+  for (const auto& [key, subject] : facts.subjects) {
+    const bool serves = std::ranges::any_of(subject.rollout.pods, has_served);
+    // A rollout that advances shows soon whether the new Pods work.
+    if (subject.tenure.taken || (serves && subject.rollout.is_under_way())) return std::nullopt;
+    is_stalled |= subject.rollout.is_under_way() && can_restart(*key.kind);
+    has_rolled_out |= serves;
+    calls_changed_backend |= !serves && !subject.watched.backends.empty();
+  }
+  if (!is_stalled) return std::nullopt;
+  const bool revert_helps = std::ranges::any_of(facts.written, reaches_old_pods) ||
+                            (has_rolled_out && calls_changed_backend);
+  for (Verdict& one :
+       judge_requests(facts, name, {.baseline = samples.baseline, .after = samples.old})) {
+    // A migration can begin long after the change, and makes the old Pods slow while it runs.
+    if ((one.outcome != Outcome::kBad && one.rule != kGoodAtFirst) ||
+        one.reason == name_of(diagnosis::Reason::kRequestsSlow))
+      continue;
+    one.predicate += ". Only old Pods serve, because no new Pod is ready";
+    // Otherwise a revert would remove the only Pods that can still repair the site.
+    if (one.outcome == Outcome::kBad && revert_helps) return one;
+    one.outcome = Outcome::kUnproven;
+    one.rule = kOldPodsBroken;
+    return one;
+  }
+  return std::nullopt;
 }
 
 std::set<std::string> sound_rules(const Facts& facts, const std::string& ns) {

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 
+#include "schemas/lib/base/duration.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/requests/comparison.h"
 #include "services/history/verdict/compared_calls.h"
@@ -71,6 +73,7 @@ std::vector<Verdict> judge_routes(const Facts& facts, const Samples& samples,
     if (!rule.watched) continue;
     if (!facts.deleted.contains(name.key())) {
       std::ranges::move(judge_requests(facts, name, rule), std::back_inserter(out));
+      if (auto one = judge_old_pods(facts, name, rule)) out.push_back(*std::move(one));
     } else if (is_abandoned(facts, samples, name)) {
       out.push_back({Outcome::kUnproven, "RouteDeleted", name.key(), "NotServed",
                      "was deleted while it had requests"});
@@ -102,6 +105,33 @@ std::vector<Verdict> judge_routes(const Facts& facts, const Samples& samples,
   return out;
 }
 
+// An issuer may need a moment to fill a new Secret.
+Verdict judge_certificate(const Facts& facts, const ObjectKey& route, int64_t lost_at) {
+  constexpr int64_t kWatchedSeconds = 60, kEndedSeconds = 16;
+  auto is_secret = [](const ObjectKey& key) { return key.kind->builtin_resource() == "secrets"; };
+  auto serves_hosts = [&](const ObjectKey& key) {
+    return key == route || key.kind->builtin_resource() == "gateways" ||
+           key.kind->builtin_resource() == "clustersettings";
+  };
+  const auto subject = facts.subjects.find(route);
+  const bool by_change = std::ranges::any_of(facts.written, serves_hosts) ||
+                         (subject != facts.subjects.end() &&
+                          std::ranges::any_of(subject->second.watched.named, is_secret));
+  Verdict out{by_change ? Outcome::kBad : Outcome::kUnproven, "WrongCertificate", route,
+              "NotServed", "no longer has a certificate that is valid for its host"};
+  if (facts.now - lost_at < (facts.time_is_over ? kEndedSeconds : kWatchedSeconds))
+    out.outcome = Outcome::kWaiting;
+  return out;
+}
+
+// A process that has started since the change lacks the earlier calls, and has only those requests
+// that the nodes have returned.
+bool lacks_baseline(const Facts& facts, const Traffic& traffic, const JudgedCalls& calls) {
+  const bool lacks_requests = traffic.after.total() > 0 && traffic.before.total() == 0;
+  return facts.lacks_test_baseline ||
+         (facts.running_since > facts.changed_at && (lacks_requests || calls.count > 0));
+}
+
 // Returns "140 requests and 60 test requests".
 std::string count_text(uint64_t of_visitors, uint64_t tests) {
   std::vector<std::string> parts;
@@ -119,7 +149,9 @@ Verdict approval(const Facts& facts, const Traffic& traffic, const JudgedCalls& 
       out = {.rule = "OldPodsStay",
              .predicate = "a workload keeps its old Pods, by a pause or OnDelete"};
     if (is_job(key) && subject.watched.changed && !subject.now.finished)
-      out = {.rule = "JobRuns", .predicate = "a Job hasn't finished"};
+      out = {.rule = "JobRuns",
+             .predicate = fmt::format("a Job hasn't finished within {}, the limit of --job-wait",
+                                      duration_text(std::chrono::seconds(facts.job_wait_seconds)))};
   }
   auto remark = [&](std::string_view rule, const std::string& text) {
     out.rule = rule;
@@ -155,6 +187,9 @@ Verdict approval(const Facts& facts, const Traffic& traffic, const JudgedCalls& 
     remark(one->rule, ". Look-ups or calls to a new address fail, which may be harmless");
   if (facts.has_lost_page)
     remark("HostGone", ". A host or path that answered before is gone, which may be meant");
+  if (facts.has_uncertified_host) remark("NoCertificate", ". A host has no valid certificate yet");
+  if (lacks_baseline(facts, traffic, calls))
+    remark("BaselineMissing", ". Some requests or calls have no baseline to be compared with");
   if (facts.tests_unsent) remark("NotTested", ". No node could send the test requests");
   return out;
 }
@@ -174,11 +209,14 @@ Verdict judge(const Facts& facts) {
   const Traffic traffic = traffic_of(facts, samples);
   std::vector<Verdict> all = judge_routes(facts, samples, traffic);
   for (const auto& [key, subject] : facts.subjects) all.push_back(judge_object(facts, key));
+  for (const auto& [route, since] : facts.lost_certificates)
+    all.push_back(judge_certificate(facts, route, since));
   const JudgedCalls calls = judge_calls(facts);
   all.insert(all.end(), calls.verdicts.begin(), calls.verdicts.end());
   // What is still open may yet turn out bad, and what looks wrong may pass until then.
   auto weight = [](const Verdict& one) {
-    return std::tuple(one.outcome == Outcome::kBad, one.outcome == Outcome::kWaiting, one.outcome);
+    return std::tuple(one.outcome == Outcome::kBad, one.rule == kOldPodsBroken,
+                      one.outcome == Outcome::kWaiting, one.outcome);
   };
   auto is_undone = [&](const ObjectKey& key) {
     return facts.subjects.at(key).rollout.effect == Effect::kUndone;
@@ -189,7 +227,9 @@ Verdict judge(const Facts& facts) {
     if (one.outcome == Outcome::kBad && !one.workloads.empty() &&
         std::ranges::all_of(one.workloads, is_undone))
       continue;
-    if (one.outcome > Outcome::kWaiting && one.subject && facts.excused.contains(*one.subject))
+    // A backend whose data the new Pods have changed looks like another cause.
+    if (one.outcome > Outcome::kWaiting && one.rule != kOldPodsBroken && one.subject &&
+        facts.excused.contains(*one.subject))
       one.outcome = Outcome::kOtherCause;
     if (weight(one) > weight(out)) out = std::move(one);
   }

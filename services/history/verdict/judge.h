@@ -30,7 +30,8 @@ struct Subject {
 struct Facts {
   int64_t changed_at = 0, now = 0;
   bool time_is_over = false;
-  int64_t over_at = 0;  // when it was first seen to be over
+  int64_t over_at = 0;                                         // when it was first seen to be over
+  int64_t job_wait_seconds = releases::kUsualDeadlineSeconds;  // from the change on
   // It replaces a release that is proven bad, and whose Guard would revert that too. So failing
   // like that one is no excuse.
   bool follows_bad = false;
@@ -44,6 +45,9 @@ struct Facts {
   std::vector<calls::Figures> calls;  // of the watched namespaces, with a row for each Pod
   bool tests_unsent = false;          // no node has taken the last order
   bool has_lost_page = false;  // a changed route no longer has one that answered test requests
+  bool lacks_test_baseline = false;   // of a page that existed before the change
+  bool has_uncertified_host = false;  // in a changed route, and it had no valid certificate before
+  std::map<ObjectKey, int64_t> lost_certificates;  // since when a route has lacked its valid one
   std::optional<ObjectKey> untested_route;  // a path that the user has named has got no answer
   int64_t other_change_at = INT64_MAX;      // the first one beside this that could make tests fail
   std::map<requests::RouteName, requests::Limits> limits;
@@ -73,6 +77,8 @@ struct Rule {
 
 // The rule of a good verdict that rests on requests, and has no remark.
 inline constexpr std::string_view kAnswered = "Answered";
+// The rule of the only unproven verdict that ends the wait for a rollout.
+inline constexpr std::string_view kOldPodsBroken = "OldPodsBroken";
 
 struct Verdict {
   Outcome outcome = Outcome::kGood;

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <span>
 
+#include "schemas/lib/base/duration.h"
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::verdict {
@@ -69,7 +71,8 @@ class ObjectCase {
         Row{"Undone", kUnproven, &ObjectCase::is_undone, "is back at its earlier template"},
         Row{"Deadline", kBad, &ObjectCase::is_overdue, "has passed its progress deadline"},
         Row{"RollingOut", kWaiting, &ObjectCase::is_under_way, "is still rolling out"},
-        Row{"JobRuns", kWaiting, &ObjectCase::is_awaited_job, "hasn't finished"},
+        Row{"JobRuns", kWaiting, &ObjectCase::is_awaited_job,
+            "hasn't finished; --job-wait limits this wait to {1}"},
         Row{"", kGood, &ObjectCase::needs_no_proof},
         Row{"JustRolledOut", kWaiting, &ObjectCase::has_just_finished, "has only just rolled out"},
         Row{"Restarted", kWaiting, &ObjectCase::has_shaky_pod, "has a new Pod that has restarted"},
@@ -101,7 +104,8 @@ class ObjectCase {
     if (rule.outcome == Outcome::kGood) return {};
     Verdict out{rule.outcome, rule.name, key_};
     if (finding_ != nullptr) out.reason = diagnosis::name_of(finding_->reason);
-    out.predicate = fmt::format(fmt::runtime(rule.predicate), out.reason);
+    out.predicate = fmt::format(fmt::runtime(rule.predicate), out.reason,
+                                duration_text(std::chrono::seconds(facts_.job_wait_seconds)));
     if (can_restart(*key_.kind)) out.workloads = {key_};
     out.of_other_pods = finding_ != nullptr && finding_->pod && !is_about_new_pod();
     return out;
@@ -192,7 +196,7 @@ class ObjectCase {
   bool is_under_way() const { return rollout_.is_under_way(); }
   bool is_awaited_job() const {
     return !rollout_.rolls() && rollout_.busy_until != 0 && !it_.now.finished &&
-           facts_.now < facts_.changed_at + kUsualDeadlineSeconds;
+           facts_.now < facts_.changed_at + facts_.job_wait_seconds;
   }
   bool needs_no_proof() const { return !rollout_.rolls() || !facts_.time_is_over; }
 
@@ -333,10 +337,15 @@ bool is_worse(const Subject& subject) {
 }
 
 int64_t awaits_backend_until(const Facts& facts, const std::set<ObjectKey>& callers) {
-  int64_t absent_until = 0, last_crash = 0;
+  int64_t absent_until = 0, last_crash = 0, longest = 0;
   for (const auto& [key, one] : facts.subjects) {
-    if (!callers.contains(key) && std::min(one.before.serving, one.now.progress.min_available) == 0)
+    const int64_t patience =
+        key.kind->builtin_resource() == "jobs" ? facts.job_wait_seconds : kUsualDeadlineSeconds;
+    if (!callers.contains(key) && one.rollout.busy_until != 0 &&
+        std::min(one.before.serving, one.now.progress.min_available) == 0) {
       absent_until = std::max(absent_until, one.rollout.busy_until);
+      longest = std::max(longest, patience);
+    }
     for (const PodFacts& pod : one.now.pods) {
       if (pod.phase == PodFacts::Phase::kFailing) last_crash = std::max(last_crash, pod.ended_at);
     }
@@ -345,7 +354,7 @@ int64_t awaits_backend_until(const Facts& facts, const std::set<ObjectKey>& call
   int64_t until = next_retry(facts, absent_until);
   // No container has crashed since the backend came.
   if (last_crash != 0 && last_crash <= absent_until) until = std::max(until, facts.now + 1);
-  return std::min(until, facts.changed_at + kUsualDeadlineSeconds);
+  return std::min(until, facts.changed_at + longest);
 }
 
 bool replaces_crashing_release(const Facts& facts, const Subject& subject) {

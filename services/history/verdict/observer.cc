@@ -111,6 +111,7 @@ Result<Verdict> Observer::poll(inquiry::Source& source, const Poll& poll) {
   facts_.time_is_over = poll.time_is_over;
   facts_.leading_since = poll.leading_since;
   facts_.running_since = poll.running_since;
+  facts_.job_wait_seconds = poll.job_wait_seconds.value_or(releases::kUsualDeadlineSeconds);
   facts_.follows_bad = poll.earlier.is_bad;
   if (!poll.time_is_over) facts_.over_at = 0;
   if (poll.time_is_over && facts_.over_at == 0) facts_.over_at = facts_.now;

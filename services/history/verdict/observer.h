@@ -37,6 +37,7 @@ struct Poll {
   EarlierReleases earlier = {};
   std::set<ObjectKey> held = {};                 // Deployments whose rollout waits on purpose
   int64_t leading_since = 0, running_since = 0;  // as in Facts
+  std::optional<int64_t> job_wait_seconds = {};
 };
 
 class Observer {

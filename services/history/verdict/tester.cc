@@ -49,7 +49,9 @@ void Tester::inherit(const test_requests::Plan& earlier) {
 }
 
 Baseline Tester::baseline_of(const Target& target) const {
-  auto rank = [](const Baseline& one) { return std::tie(one.succeeded, one.answered, one.sent); };
+  auto rank = [](const Baseline& one) {
+    return std::tie(one.succeeded, one.answered, one.sent, one.certified);
+  };
   Baseline out;
   for (const Baseline& one : plan_.baselines) {
     if (is_same_target(one.target, target) && rank(one) > rank(out)) out = one;
@@ -114,8 +116,13 @@ size_t Tester::count_due(const Target& target, const Facts& facts) const {
 void Tester::record(const Target& target, const Reply& reply, int64_t time) {
   const requests::Tally tally =
       tally_of(reply, is_named(target) || baseline_of(target).succeeded > 0);
-  if (tally.total() == 0) return;
   Results& results = results_.at(target);
+  if (reply.certificate == Reply::Certificate::kWrong) {
+    if (results.uncertified_since == 0) results.uncertified_since = time;
+  } else if (reply.kind == Reply::Kind::kAnswered) {
+    results.uncertified_since = 0;
+  }
+  if (tally.total() == 0) return;
   if (target.is_service()) {
     // Connections are too few for shares, so only the present series counts.
     if (reply.succeeded() || results.connected_at != 0) results.steps.clear();
@@ -124,6 +131,24 @@ void Tester::record(const Target& target, const Reply& reply, int64_t time) {
   if (results.steps.empty() || results.steps.back().start != time)
     results.steps.push_back({{ns_, target.resource, target.name}, "", time, 1, {}});
   results.steps.back().rows[{rule_of(target), "", reply.pod}] += tally;
+}
+
+void Tester::report_gaps(const ObjectKey& route, const Target& target, Facts* facts) const {
+  const Results& results = results_.at(target);
+  const Baseline baseline = baseline_of(target);
+  const bool is_changed = facts->written.contains(route);
+  if (results.uncertified_since != 0) {
+    if (baseline.certified > 0) facts->lost_certificates[route] = results.uncertified_since;
+    facts->has_uncertified_host |= is_changed && baseline.certified == 0;
+  }
+  if (baseline.sent > 0 || results.steps.empty()) return;
+  // A page that the change has added can't have a baseline.
+  const auto subject = facts->subjects.find(route);
+  facts->lacks_test_baseline |=
+      !is_changed ||
+      (subject != facts->subjects.end() &&
+       std::ranges::count(test_requests::targets_of(subject->second.before.object, plan_.paths),
+                          target) > 0);
 }
 
 void Tester::report(Facts* facts) const {
@@ -145,7 +170,10 @@ void Tester::report(Facts* facts) const {
     if (!results_.empty()) facts->untested_route = key_of(results_.begin()->first);
   }
   facts->tests.clear();
+  facts->lost_certificates.clear();
+  facts->has_uncertified_host = facts->lacks_test_baseline = false;
   for (const auto& [target, results] : results_) {
+    if (!target.is_service()) report_gaps(key_of(target), target, facts);
     if (results.steps.empty() && is_named(target)) facts->untested_route = key_of(target);
     facts->tests.insert(facts->tests.end(), results.steps.begin(), results.steps.end());
     const Baseline baseline = baseline_of(target);

@@ -31,7 +31,8 @@ class Tester {
  private:
   struct Results {
     std::vector<requests::Figures> steps;
-    int64_t connected_at = 0;  // if the last connection to a Service succeeded
+    int64_t connected_at = 0;       // if the last connection to a Service succeeded
+    int64_t uncertified_since = 0;  // if the last reply has found a wrong certificate
   };
 
   test_requests::Baseline baseline_of(const test_requests::Target& target) const;
@@ -41,6 +42,7 @@ class Tester {
   void record(const test_requests::Target& target, const test_requests::Reply& reply, int64_t time);
   void send_round(const test_requests::Sender& send, bool with_ports, Facts* facts);
   void report(Facts* facts) const;
+  void report_gaps(const ObjectKey& route, const test_requests::Target& target, Facts* facts) const;
 
   std::string ns_;
   test_requests::Plan plan_;

@@ -113,7 +113,7 @@ struct GuardedCluster : GuardWorld {
 
   std::unique_ptr<controllers::testing::Process> process;
   // By image: its Pods "crash", or need so many seconds to be ready; "500": they are ready at once,
-  // and answer so.
+  // and answer so; "pull": the image doesn't exist.
   std::map<std::string, std::string> behaviour;
   int requests_per_second = 0;  // at ingress/front, for the ready Pods of web
   int failed_requests = 0;
@@ -133,6 +133,10 @@ struct GuardedCluster : GuardWorld {
     for (const auto& pod : pods()) {
       const std::string& acts = behaviour[image_of(pod)];
       int64_t created = codec::parse_time(text_in(pod.at("metadata"), "creationTimestamp")).value();
+      if (acts == "pull") {
+        if (std::exchange(reported_[uid_of(pod)], acts) != acts) report_missing_image(name_of(pod));
+        continue;
+      }
       bool crashes = acts == "crash" || crashing_.contains(uid_of(pod));
       bool ready = !crashes && (acts.empty() || acts == "500" || now >= created + std::stoi(acts));
       if (ready && name_of(pod).starts_with("web-")) serving.push_back(pod);
@@ -153,6 +157,12 @@ struct GuardedCluster : GuardWorld {
     ports.bus.publish(bus::request_figures(bus::Subjects(client_options("controllers").cluster),
                                            "shop", "ingresses", "front", "n1"),
                       as_bytes(requests::encode(figures)));
+  }
+
+  void report_missing_image(const std::string& pod) {
+    (void)patch("pods", "shop", pod, R"({"status":{"phase":"Pending","containerStatuses":[{
+        "name":"c","ready":false,"restartCount":0,"state":{"waiting":{"reason":"ErrImagePull"}}}]}})",
+                "status");
   }
 
   void report(const std::string& pod, bool crashes, bool ready, int64_t now) {

@@ -37,6 +37,18 @@ TEST_F(GuardedReleases, AnApprovalNamesFailuresThatHaveStopped) {
   EXPECT_THAT(status("message"), HasSubstr(fmt::format("requests, {} failed", failed_requests)));
 }
 
+TEST_F(GuardedReleases, AnApprovalNamesABaselineThatARestartHasLost) {
+  put({service("web", "web"), front("web")});
+  kill_controllers();
+  put(guarded({app("web", "web:2")}, R"({"watchSeconds":10})"), "bob");
+  run(2);
+  start_controllers();
+  requests_per_second = 5;  // the nodes have no earlier ones
+  run(20);
+  EXPECT_EQ(state(), "Kept NoProblem");
+  EXPECT_EQ(status("rule"), "BaselineMissing");
+}
+
 TEST_F(GuardedReleases, ARestartIsAwaitedAlthoughTheChangedSpecWasRolledOut) {
   kill_controllers();
   start_controllers({"deployment", "replicaset"});
@@ -72,10 +84,12 @@ struct TestedReleases : GuardedReleases {
                                              });
     put({service("web", "web"), front("web")});
     const std::string spec = fmt::format(
-        R"({{"watchSeconds":30,"testRequests":{{"paths":[{}],"baselines":[{{"sent":10,{},
+        R"({{"watchSeconds":30,"testRequests":{{"paths":[{}],"baselines":[{{"sent":{},{},
         "target":{{"resource":"ingresses","name":"front","path":"/"}}}}]}}}})",
-        paths, before);
-    put(guarded({app(changed, (image(changed) + "1").c_str())}, spec.c_str()));
+        paths, sent, before);
+    std::vector<GuardedWrite> writes = further;
+    writes.push_back(app(changed, (image(changed) + "1").c_str()));
+    put(guarded(writes, spec.c_str()));
     if (!by_neighbour.empty()) put(by_neighbour, "bob");
     run(35);
     std::string out = status("state") + " " + status("rule");
@@ -84,7 +98,8 @@ struct TestedReleases : GuardedReleases {
   }
 
   const char* changed = "web";
-  std::vector<GuardedWrite> by_neighbour;
+  int sent = 10;  // for the baseline
+  std::vector<GuardedWrite> further, by_neighbour;
 };
 
 TEST_F(TestedReleases, ABackendIsJudgedByAllSitesUnlessAnotherChangeCame) {
@@ -115,6 +130,29 @@ TEST_F(TestedReleases, AreComparedWithTheirBaseline) {
   EXPECT_EQ(result(worked, {kUnknown}, named), "Failed PathNotTested");
   EXPECT_EQ(result(worked, {kAnswered, 200}, R"({"host":"typo","path":"/"})"),
             "Failed PathNotTested");
+}
+
+TEST_F(TestedReleases, ACertificateMustStayValid) {
+  using enum test_requests::Reply::Certificate;
+  auto with = [](test_requests::Reply::Certificate certificate) {
+    return test_requests::Reply{test_requests::Reply::Kind::kAnswered, 200, true, "", certificate};
+  };
+  const char *valid = R"("answered":10,"succeeded":10,"certified":10)",
+             *wrong = R"("answered":10,"succeeded":10)";
+  EXPECT_EQ(result(valid, with(kWrong)), "Failed WrongCertificate") << "it changes no certificate";
+  EXPECT_EQ(result(wrong, with(kWrong)), "Kept Answered");
+  further = {{"ingresses", "front", R"({"spec":{"tls":[{"secretName":"typo"}],
+      "defaultBackend":{"service":{"name":"web","port":{"number":80}}}}})"}};
+  EXPECT_EQ(result(valid, with(kWrong)), "Reverted WrongCertificate");
+  EXPECT_EQ(result(wrong, with(kWrong)), "Kept NoCertificate");
+  EXPECT_EQ(result(valid, with(kValid)), "Kept Answered");
+  EXPECT_EQ(result(valid, with(kNone)), "Kept Answered") << "TLS was removed on purpose";
+}
+
+TEST_F(TestedReleases, AMissingBaselineIsNamed) {
+  sent = 0;
+  EXPECT_EQ(result(R"("answered":0)", {test_requests::Reply::Kind::kAnswered, 404}),
+            "Kept BaselineMissing");
 }
 
 TEST_F(GuardedReleases, ARestoreReleasesNoCanary) {
@@ -196,6 +234,22 @@ TEST(GuardDecisions, FollowFromTheVerdictAndTheLaterCommands) {
   EXPECT_EQ(after(kGood).reason, machine::Reason::kSuperseded);
   guard.confirm_by = 200;
   EXPECT_EQ(after(kGood).waits_for, machine::Wait::kConfirmation);
+}
+
+TEST(GuardDecisions, ARepairNeedsGoodRequestsAfterTheRollouts) {
+  using enum machine::Recovery;
+  const machine::Guard guard{.status = {.end_time = 100, .recovery = kChecking}};
+  const verdict::SiteHealth works{.works = true}, quiet,
+      fails{.failing = ObjectKey{&schema::builtin_kind("networking.k8s.io", "ingresses"), "", "a"}};
+  auto after = [&](const machine::Aftermath& seen) { return decide_recovery(guard, seen).status; };
+  EXPECT_EQ(after({112, 105, works}).recovery, kRepaired);
+  EXPECT_EQ(after({107, 105, works}).recovery, kChecking);
+  EXPECT_EQ(after({110, 0, works}).recovery, kChecking) << "the reverted Pods may have answered";
+  EXPECT_EQ(after({160, 0, works}).recovery, kUnproven);
+  EXPECT_EQ(after({160, 105, quiet}).recovery, kUnproven);
+  EXPECT_EQ(after({110, 105, fails}).recovery, kChecking);
+  EXPECT_EQ(after({160, 0, fails}).recovery, kStillFailing);
+  EXPECT_THAT(after({125, 105, fails, true}).message, HasSubstr("has no snapshot"));
 }
 
 }  // namespace

@@ -25,6 +25,9 @@ inline constexpr std::string_view kPending = "Pending", kWatching = "Watching",
                                   kReverting = "Reverting", kKept = "Kept", kReverted = "Reverted",
                                   kFailed = "Failed";
 
+// The value of status.recovery while a Guard that has reverted still checks the requests.
+inline constexpr std::string_view kChecking = "Checking";
+
 // The message of a Guard that only waits for its time. Release 0.3.0 has no field for that.
 inline constexpr std::string_view kWatches = "it watches the changes";
 
