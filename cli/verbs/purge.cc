@@ -13,6 +13,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/last_output.h"
+#include "services/common/kinds/releases/releases.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/lane_pages.h"
@@ -77,6 +78,40 @@ bool is_known(Session& session, const ObjectKey& key) {
   return versions ? !versions->empty() : versions.error().code != Code::kNotFound;
 }
 
+// Purges all objects of a kind that have an event in the span, and returns the number of versions.
+// An empty `where.ns` means all namespaces.
+Result<uint64_t> purge_kind(Session& session, const ObjectKey& where, inquiry::EventSpan span,
+                            bool dry_run) {
+  std::set<ObjectKey> keys;
+  const Status read =
+      inquiry::each_event(session, {where.kind->group, where.kind->resource, where.ns, "", ""},
+                          span, [&](const kit::EventView& e) {
+                            keys.insert({where.kind, std::string(text_of(e->namespace_())),
+                                         std::string(text_of(e->name()))});
+                            return Status();
+                          });
+  if (!read) return read.error();
+  uint64_t total = 0;
+  for (const ObjectKey& key : keys) {
+    auto count = purge(session, key, {.to = span.to.value()}, dry_run);
+    if (!count && count.error().code != Code::kNotFound) return count.error();
+    if (count) total += *count;
+  }
+  return total;
+}
+
+// The past manifests of Releases can have a copy of any purged value, and nothing needs them.
+void purge_staged_manifests(Session& session) {
+  const auto range = inquiry::history_range(session);
+  const auto purged = range ? purge_kind(session, {&releasing::staged_kind(), "", ""},
+                                         {range->oldest, range->newest}, false)
+                            : range.error();
+  if (purged || purged.error().code == Code::kNotFound) return;
+  fmt::print(stderr,
+             "The manifests of past Releases may have encrypted copies until compaction. An "
+             "administrator's purge removes them.\n");
+}
+
 // Purges the Secrets and LastOutputs of the deleted namespaces with that name. The history of a
 // present one stays.
 Status purge_secrets(Session& session, const ObjectKey& ns, bool dry_run) {
@@ -91,22 +126,12 @@ Status purge_secrets(Session& session, const ObjectKey& ns, bool dry_run) {
   // An object that can still be read at some revision has at least its deletion in this span.
   inquiry::EventSpan span{range->oldest, deletion->revision()};
   for (const auto* kind : {&schema::builtin_kind("", "secrets"), &pods::last_output_kind()}) {
-    std::set<std::string> names;
-    Status read = inquiry::each_event(session, {kind->group, kind->resource, ns.name, "", ""}, span,
-                                      [&](const kit::EventView& e) {
-                                        names.emplace(text_of(e->name()));
-                                        return Status();
-                                      });
-    if (!read) return read;
-    uint64_t total = 0;
-    for (const std::string& name : names) {
-      auto count = purge(session, {kind, ns.name, name}, {.to = span.to.value()}, dry_run);
-      if (!count && count.error().code != Code::kNotFound) return count.error();
-      if (count) total += *count;
-    }
+    const auto total = purge_kind(session, {kind, ns.name, ""}, span, dry_run);
+    if (!total) return total.error();
     fmt::print("{} {} past versions of {} in the deleted namespace {}\n",
-               dry_run ? "--yes purges" : "purged", total, kind->resource, printable(ns.name));
+               dry_run ? "--yes purges" : "purged", *total, kind->resource, printable(ns.name));
   }
+  if (!dry_run) purge_staged_manifests(session);
   return {};
 }
 
@@ -229,6 +254,7 @@ Status run(const Invocation& call) {
     return on_nodes;
   }
   std::printf("purged from %llu past versions of %s\n", n, shown.c_str());
+  purge_staged_manifests(**session);
   if (n > 0) {
     std::printf(
         "The values can't be read any more and were overwritten in the journal; the tables' file "

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Guards that 0.3.0 has started finish after an upgrade, which restarts no Pod. Needs root.
-# usage: KUBUS_BIN=… isolated released_guards.sh BIN     where BIN has the programs of 088b5a40
+# Guards that an earlier version has started finish after an upgrade, which restarts no Pod. Needs root.
+# usage: KUBUS_BIN=… isolated released_guards.sh BIN     where BIN has the programs of 088b5a40 or 5827a5c6
 old=${1:?"usage: $0 BIN"}
 source "$(dirname "$0")/lib.sh"
 
@@ -32,7 +32,7 @@ done
 while sleep 0.3; do visit failing >/dev/null 2>&1 || true; done &
 for _ in {1..30}; do expect hello visit failing; done
 
-say "0.3.0 starts the Guards, and one takes over from another"
+say "The earlier version starts the Guards, and one takes over from another"
 upgraded="until [ -e /gate/open ]; do sleep 1; done"
 release good "$upgraded" --guard 30s &
 good=$!
@@ -55,5 +55,6 @@ eventually 240 "Reverted Reverted" guards twice state
 equal "$before" containers
 for ns in good failing twice; do eventually 60 hello visit $ns; done
 
+[[ $("$old/kubus" version) == *0.3.0* ]] || exit 0
 say "The upgraded cluster sends no test requests unasked"
 lacks "test request" kubus apply -n good --guard 5s -f - < <(site good true)

@@ -173,11 +173,12 @@ std::optional<guards::GuardedRelease> scope_of(Changes release, const std::set<O
   const bool replaces =
       any(Effect::kCreates, guards::is_workload) && any(Effect::kDeletes, guards::is_workload);
   guards::GuardedRelease out;
-  if (!replaces && !any(Effect::kEdits, is_plain)) {
+  // A restart after the change of a Secret only brings that change into effect.
+  const bool restarts =
+      any(Effect::kRestarts, guards::is_workload) && !any(Effect::kEdits, is_secret);
+  if (!replaces && !restarts && !any(Effect::kEdits, is_plain)) {
     if (any(Effect::kEdits, is_secret)) {
       out.exemption = guards::Exemption::kSecretAlone;
-    } else if (any(Effect::kRestarts, guards::is_workload)) {
-      out.exemption.reset();
     } else if (any(Effect::kCreates, is_plain)) {
       out.exemption = guards::Exemption::kInstallation;
     } else if (any(Effect::kCreates, is_rule) || any(Effect::kEdits, is_rule)) {
@@ -186,8 +187,8 @@ std::optional<guards::GuardedRelease> scope_of(Changes release, const std::set<O
       return std::nullopt;  // whoever only deletes something wants it to be gone
     }
   }
-  std::set<ObjectKey> seen,
-      added;  // configuration that didn't exist before has nothing to return to
+  std::set<ObjectKey> seen;
+  std::set<ObjectKey> added;  // configuration that didn't exist before has nothing to return to
   for (const Change& one : release) {
     if (seen.insert(one.key).second && one.effect == Effect::kCreates && is_configuration(one.key))
       added.insert(one.key);
