@@ -65,7 +65,7 @@ lacks swordfish ann events releases -n team -o json
 refuse orbidden ann get stagedmanifests -n team
 staged=$(kubus events stagedmanifests -n team -o json | jq -rs '.[0].name')
 lacks "0 past" kubus purge "stagedmanifest/$staged" -n team --all-past
-kubus purge secret/env-web -n team --all-past --yes >/dev/null
+kubus purge "$(kubus get secrets -n team -o name | head -1)" -n team --all-past --yes >/dev/null
 expect "0 past" kubus purge "stagedmanifest/$staged" -n team --all-past
 
 say "a second release waits for its turn"
