@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
-#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +18,7 @@
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/guards/standing.h"
 #include "services/common/kinds/subscriptions/filter.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_guard {
 namespace {
@@ -88,15 +89,12 @@ Result<std::vector<Object>> refusing_guards(const Invocation& call, Session& ses
   std::erase_if(all->items, [&](const Object& guard) {
     if (!guards::has_reverted(guard) || guard.annotation(guards::kAllowedAnnotation)) return true;
     const std::string standing = guard.field("spec.release.standingGuard").value_or("");
-    guards::Contents contents = guards::contents_of(guard, session.kinds());
-    std::map<ObjectKey, Object> present;
-    for (const auto& [key, content] : guards::Contents(contents)) {
-      const auto found = session.get(key);
-      if (found) present[key] = *found;
-      if (!found && found.error().code != Code::kNotFound) contents.erase(key);
-    }
+    auto read = [&](const ObjectKey& key, Revision at) {
+      const auto found = inquiry::read_version(session, key, at);
+      return found ? std::optional(*found) : std::nullopt;
+    };
     return !session.get({&guards::standing_kind(), ns, standing}) ||
-           !guards::is_unrepaired(contents, [&](const ObjectKey& key) { return present[key]; });
+           !guards::is_unrepaired(guards::contents_of(guard, session.kinds()), read);
   });
   return std::move(all->items);
 }

@@ -57,8 +57,9 @@ inline boost::json::object harmless_annotations(const boost::json::object& objec
 inline constexpr std::string_view kConcealedData = "e30=", kConcealedText = "{}";
 
 // Replaces the values of a Secret and keeps its keys. Also removes the hashes of a User or a
-// NodeCredential, the runs of a LastOutput, and annotations that repeat a value.
-// `object` must be of a confidential kind, or a merge patch of one: null values stay.
+// NodeCredential, the runs of a LastOutput, the data of a StagedManifest, and annotations that
+// repeat a value. `object` must be of a confidential kind, or a merge patch of one: null values
+// stay.
 inline void conceal_values(boost::json::object* object) {
   auto part = [](boost::json::object* of, std::string_view key) -> boost::json::object* {
     boost::json::value* found = of != nullptr ? of->if_contains(key) : nullptr;
@@ -90,6 +91,10 @@ inline void conceal_values(boost::json::object* object) {
       digest->get_string().assign(kDigestDigits, '0');
   }
   object->erase("runs");
+  if (const auto* data = object->if_contains("data"); data && data->is_string()) {
+    object->erase("data");
+    object->erase("salt");
+  }
 }
 
 }  // namespace kubus

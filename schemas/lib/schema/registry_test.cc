@@ -88,7 +88,8 @@ TEST(Registry, EveryKindHasItsMetadataFirst) {
     EXPECT_EQ(kind->type->fields[0].name, "metadata") << kind->kind;
     EXPECT_EQ(kind->type->fields[0].type, registry().type("kubus.meta.v1.ObjectMeta"));
     bool secret = kind->kind == "Secret" || kind->kind == "User" ||
-                  kind->kind == "NodeCredential" || kind->kind == "LastOutput";
+                  kind->kind == "NodeCredential" || kind->kind == "LastOutput" ||
+                  kind->kind == "StagedManifest";
     EXPECT_EQ(kind->confidential, secret) << kind->kind;
   }
 }

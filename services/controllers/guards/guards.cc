@@ -31,17 +31,15 @@ std::optional<int64_t> expiry_of(const Object& guard) {
 // The store refuses what a standing guard has reverted for as long as that Guard exists.
 Result<bool> may_still_refuse(inquiry::Source& cluster, const Object& guard) {
   if (!guards::has_reverted(guard)) return false;
-  Status read;
-  auto present = [&](const ObjectKey& key) {
-    auto found = inquiry::read_object(cluster, key);
-    if (!found && found.error().code != Code::kNotFound) read = found.error();
-    return found ? *found : Object();
+  const std::string name = guard.field("spec.release.standingGuard").value_or("");
+  const auto standing = inquiry::read_version(
+      cluster, {&guards::standing_kind(), std::string(guard.ns()), name}, Revision());
+  if (!standing) return standing.error();
+  auto read = [&](const ObjectKey& key, Revision at) {
+    const auto found = inquiry::read_version(cluster, key, at);
+    return found ? std::optional(*found) : std::nullopt;
   };
-  const bool refuses = present({&guards::standing_kind(), std::string(guard.ns()),
-                                guard.field("spec.release.standingGuard").value_or("")}) &&
-                       guards::is_unrepaired(guards::contents_of(guard, cluster.kinds()), present);
-  if (!read) return read.error();
-  return refuses;
+  return *standing && guards::is_unrepaired(guards::contents_of(guard, cluster.kinds()), read);
 }
 
 }  // namespace

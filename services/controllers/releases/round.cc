@@ -6,11 +6,14 @@
 #include <utility>
 
 #include "bus/kit/requests.h"
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/guards/standing.h"
 #include "services/common/kinds/releases/releases.h"
 #include "services/controllers/rounds.h"
+#include "services/history/inquiry/events.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/transaction.h"
 #include "services/history/releasing/steps.h"
@@ -87,7 +90,36 @@ Result<releasing::Plan> read_staged(inquiry::Source& cluster, const Object& rele
       return Error(Code::kInvalid, "stagedmanifest/" + name + " was deleted or replaced");
     bytes.insert(bytes.end(), data.begin(), data.end());
   }
-  return releasing::read_plan(bytes);
+  auto plan = releasing::read_plan(bytes);
+  if (!plan) return plan;
+  // The error of a patch can quote a value, and no audit would record that.
+  for (const auto& step : plan->steps) {
+    step->is_public &= std::ranges::none_of(step->operations, [&](const auto& op) {
+      const auto* kind = cluster.kinds().by_resource(op->group, op->resource);
+      return kind == nullptr || kind->confidential;
+    });
+  }
+  return plan;
+}
+
+// Returns the name of a standing guard's Guard that reverts changes of the Release; "" if none
+// does.
+Result<std::string> reverting_guard(inquiry::Source& cluster, const Object& release) {
+  const auto all =
+      inquiry::read_objects(cluster, {&guards::kind(), std::string(release.ns()), {}}, "", "", {});
+  if (!all) return all.error();
+  const std::string mark = std::string(releasing::kRunBy) + std::string(release.name());
+  for (const Object& guard : *all) {
+    const auto guarded = guards::release_of(guard);
+    if (!guarded || !guards::has_reverted(guard) ||
+        std::cmp_less(guarded->revisions.back(), releasing::submitted_at(release)))
+      continue;
+    const auto last = inquiry::events_with_objects(cluster, {guarded->revisions.back()});
+    if (!last) return last.error();
+    if (!last->empty() && text_of(last->front()->source()).contains(mark))
+      return std::string(guard.name());
+  }
+  return std::string();
 }
 
 // Finds the other Releases of the same applications.
@@ -141,6 +173,9 @@ Result<releasing::Phase> run_round(const RoundPorts& ports, const ObjectKey& key
                     release->terminating(),
        .restored = system && std::cmp_less_equal(releasing::submitted_at(*release),
                                                  backups::restored_revision(*system))}};
+  const auto reverting = reverting_guard(ports.cluster, *release);
+  if (!reverting) return reverting.error();
+  run.at.reverted_by = *reverting;
   add_rivals(*release, ports.releases, &run);
   if (Status s = run_steps(std::move(run)); !s) return s.error();
   return journal.progress().phase;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "bus/kit/request_group.h"
@@ -147,15 +148,15 @@ std::vector<Changes> take_complete(Changes* pending, int64_t now_ns,
 }
 
 std::string guardian_of(const Changes& release, const std::vector<Object>& standing_guards) {
-  std::pair<bool, std::string> best{true, ""};  // one of an application comes first, then by name
+  // An administrator's comes first, then one of an application, and then the first name.
+  std::set<std::tuple<bool, bool, std::string>> ranked;
   for (const Object& one : standing_guards) {
     const std::string application = one.field("spec.application").value_or("");
     auto is_meant = [&](const Change& change) { return change.applications.contains(application); };
     if (!application.empty() && std::ranges::none_of(release, is_meant)) continue;
-    const std::pair<bool, std::string> rank{application.empty(), one.name()};
-    if (best.second.empty() || rank < best) best = rank;
+    ranked.emplace(one.field("status.byAdministrator") != "true", application.empty(), one.name());
   }
-  return best.second;
+  return ranked.empty() ? "" : std::get<std::string>(*ranked.begin());
 }
 
 std::optional<guards::GuardedRelease> scope_of(Changes release, const std::set<ObjectKey>& read) {

@@ -12,6 +12,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/inquiry/events.h"
+#include "services/history/inquiry/object_reads.h"
 #include "services/history/references/references.h"
 #include "services/history/undo/request.h"
 #include "services/history/verdict/watched.h"
@@ -42,13 +43,6 @@ class CoverageReader {
   }
 
  private:
-  // Returns an empty object if there was none. `at` 0: now.
-  Result<Object> version(const ObjectKey& key, Revision at) {
-    const auto found = inquiry::read_objects(writer_, {key.kind, key.ns, {key.name}}, "", "", at);
-    if (!found && found.error().code == Code::kNotFound) return Object();
-    return found ? Result<Object>(found->front()) : found.error();
-  }
-
   void add_reader(const ObjectKey& workload, const json::object& value) {
     if (!guards::is_workload(*workload.kind)) return;
     for (const auto& reference : references::references_of(*workload.kind, value)) {
@@ -62,7 +56,8 @@ class CoverageReader {
     for (const auto& [key, value] : *present) add_reader(key, value);
     for (const Change& change : release_) {
       if (!guards::is_workload(*change.key.kind)) continue;
-      const auto former = version(change.key, Revision(change.revision.value() - 1));
+      const auto former =
+          inquiry::read_version(writer_, change.key, Revision(change.revision.value() - 1));
       if (!former) return former.error();
       if (*former)
         add_reader(change.key, codec::to_value(former->kind(), former->bytes()).as_object());
@@ -141,8 +136,13 @@ class CoverageReader {
     guards::Contents out;
     for (const Change& change : release_) {
       if (!std::ranges::binary_search(scope.revertible, change.revision.value())) continue;
-      const auto before = version(change.key, Revision(change.revision.value() - 1));
-      const auto after = version(change.key, change.revision);
+      const Revision former(change.revision.value() - 1);
+      if (change.key.kind->confidential) {
+        out.try_emplace(change.key, "", "", former).first->second.after_at = change.revision;
+        continue;
+      }
+      const auto before = inquiry::read_version(writer_, change.key, former);
+      const auto after = inquiry::read_version(writer_, change.key, change.revision);
       if (!before || !after) return (before ? after : before).error();
       out.try_emplace(change.key, guards::digest_of_content(*before)).first->second.after =
           guards::digest_of_content(*after);
@@ -153,7 +153,11 @@ class CoverageReader {
         related.insert(out.contains(input) ? workload : input);
     }
     for (const ObjectKey& key : related) {
-      const auto now = version(key, Revision());
+      if (key.kind->confidential) {
+        out[key] = {.before_at = release_.back().revision, .after_at = release_.back().revision};
+        continue;
+      }
+      const auto now = inquiry::read_version(writer_, key, Revision());
       if (!now && now.error().code != Code::kForbidden) return now.error();
       if (now) out[key] = {guards::digest_of_content(*now), guards::digest_of_content(*now)};
     }
@@ -186,11 +190,16 @@ class CoverageReader {
     out_.release["revertible"] = json::array(scope.revertible.begin(), scope.revertible.end());
     json::array& entries = out_.release["contents"].emplace_array();
     for (const auto& [key, content] : contents) {
-      entries.push_back({{"group", key.kind->group},
-                         {"resource", key.kind->resource},
-                         {"name", key.name},
-                         {"before", content.before},
-                         {"after", content.after}});
+      json::object entry{
+          {"group", key.kind->group}, {"resource", key.kind->resource}, {"name", key.name}};
+      if (key.kind->confidential) {
+        entry["beforeRevision"] = content.before_at.value();
+        entry["afterRevision"] = content.after_at.value();
+      } else {
+        entry["before"] = content.before;
+        entry["after"] = content.after;
+      }
+      entries.push_back(std::move(entry));
     }
   }
 

@@ -52,14 +52,12 @@ class StandingRound {
       return report(allowed.error().message, kBlockedPause);
     }
     if (Status s = read_events(*range); !s) return s.error();
-    if (Status s = guard_complete_releases(); !s)
-      return guard::is_passing(s.error()) || guard::is_outdated(s.error())
-                 ? Result<bus::Duration>(s.error())
-                 : report("a release gets no Guard: " + s.error().message, kBlockedPause);
-    if (!found_.pending.empty()) return report("", kBusyPause);
+    if (Status s = guard_complete_releases(); !s) return s.error();
+    if (ports_.cluster.now_ns() - found_.missed_ns > kOldestReleaseNs) found_.missed.clear();
+    if (!found_.pending.empty()) return report(found_.missed, kBusyPause);
     if (std::ranges::any_of(in_namespace("guards"), is_running)) {
       found_.changed_ns = ports_.cluster.now_ns();
-      return report("", kIdlePause);
+      return report(found_.missed, kIdlePause);
     }
     // Until the Pods of a revert are back, the site isn't in the state that the next release finds.
     constexpr int64_t kSettlingNs = 30 * std::nano::den;
@@ -69,7 +67,7 @@ class StandingRound {
             found_.baselines.refresh(ports_.cluster, writer_, key_.ns, ports_.send_tests, stale);
         !s)
       return s.error();
-    return report("", kIdlePause);
+    return report(found_.missed, kIdlePause);
   }
 
  private:
@@ -151,16 +149,22 @@ class StandingRound {
       const Status done =
           now - complete.back().time_ns > kOldestReleaseNs ? Status() : guard(complete);
       if (done || done.error().code == Code::kAlreadyExists) continue;
-      found_.pending = former;
-      return done;
+      if (guard::is_passing(done.error()) || guard::is_outdated(done.error())) {
+        found_.pending = former;
+        return done;
+      }
+      // Later releases must not wait for this one.
+      found_.missed = "a release got no Guard: " + done.error().message;
+      found_.missed_ns = now;
     }
     return {};
   }
 
   Status guard(Changes release) {
     drop_guarded(&release);
-    if (release.empty() || guardian_of(release, in_namespace("standingguards")) != key_.name)
-      return {};
+    // Otherwise a new leader would guard it, if somebody has deleted its own Guard by then.
+    if (release.empty()) return write_status(found_.missed);
+    if (guardian_of(release, in_namespace("standingguards")) != key_.name) return {};
     const auto coverage = coverage_of(writer_, release, in_namespace("guards"));
     if (!coverage || !*coverage) return coverage ? Status() : coverage.error();
     json::object spec{{"watchSeconds", number_in(part_of(standing_, "spec"), "watchSeconds")},
@@ -181,7 +185,9 @@ class StandingRound {
           kit::delete_request(earlier.key(), std::nullopt, {.revision = earlier.revision()});
       request->operations.push_back(std::move(removal.operations[0]));
     }
-    return write_status("", *std::move(request));
+    if (Status s = write_status("", *std::move(request)); !s) return s;
+    found_.missed.clear();
+    return {};
   }
 
   // `obstacle` "": it is active.

@@ -18,6 +18,9 @@ struct Findings {
   Changes pending = {};
   int64_t changed_ns = 0;  // when a release was last under way
   Baselines baselines = {};
+  // Why the last release got no Guard, and when. It is reported for an hour.
+  std::string missed = {};
+  int64_t missed_ns = 0;
 };
 
 struct RoundPorts {

@@ -100,6 +100,8 @@ Groups groups_of(const schema::Registry& kinds, std::span<const ForeignVersion> 
   std::map<std::string, int> priorities;
   for (const KindInfo* kind : kinds.kinds()) {
     if (!kind->served() || takes_a_name(*kind, kinds, foreign)) continue;
+    // Tools list each kind that they discover, which no role in a namespace permits for this one.
+    if (kind->builtin_resource() == "stagedmanifests") continue;
     ListedVersion& version = all[kind->group][kind->version];
     version.name = kind->version;
     version.priority = kLocalVersion;

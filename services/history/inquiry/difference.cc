@@ -19,7 +19,8 @@ std::vector<Selection> all_compared_kinds(const schema::Registry& kinds, const s
   std::ranges::copy(kinds.removed(), std::back_inserter(all));
   for (const schema::KindInfo* kind : all) {
     if (!kind->stored || *kind == custom_kinds() || (!ns.empty() && !kind->namespaced)) continue;
-    if (kind->builtin_resource() != "events" && kind->builtin_resource() != "leases")
+    const std::string_view resource = kind->builtin_resource();
+    if (resource != "events" && resource != "leases" && resource != "stagedmanifests")
       out.push_back({kind, ns, {}});
   }
   return out;

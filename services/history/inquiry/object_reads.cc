@@ -88,4 +88,10 @@ Result<std::vector<Object>> read_objects(Source& source, const Selection& s,
   return out;
 }
 
+Result<Object> read_version(Source& source, const ObjectKey& key, Revision at) {
+  const auto found = read_objects(source, {key.kind, key.ns, {key.name}}, "", "", at);
+  if (!found && found.error().code == Code::kNotFound) return Object();
+  return found ? Result<Object>(found->front()) : found.error();
+}
+
 }  // namespace kubus::inquiry

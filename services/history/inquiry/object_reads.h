@@ -34,4 +34,7 @@ Result<std::vector<Object>> read_objects(Source& source, const Selection& select
 Result<Object> object_in(const kit::Answer& answer, const schema::KindInfo& kind,
                          const flatbuffers::Vector<uint8_t>* bytes);
 
+// Returns the object at a revision, or at 0 the present one. It is empty if there was none.
+Result<Object> read_version(Source& source, const ObjectKey& key, Revision at);
+
 }  // namespace kubus::inquiry

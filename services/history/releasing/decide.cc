@@ -53,6 +53,10 @@ std::optional<Progress> decide_before_step(const Plan& plan, const Progress& pro
     return entering(progress, Phase::kCancelled, "it was cancelled " + when, at.now);
   if (at.guard_reverts)
     return entering(progress, Phase::kWatching, "its Guard reverts the changes " + when, at.now);
+  if (!at.reverted_by.empty()) {
+    return failing(progress, Reason::kSuperseded,
+                   fmt::format("guard/{} reverts its changes {}", at.reverted_by, when), at.now);
+  }
   if (at.successor.empty()) return std::nullopt;
   const auto rest = std::span(plan.steps).subspan(progress.done);
   if (std::ranges::none_of(rest, [](const auto& step) { return step->action == Action::Write; }))

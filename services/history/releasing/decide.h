@@ -19,6 +19,7 @@ struct Circumstances {
   bool restored = false;       // the cluster was restored from a backup since it was submitted
   std::string successor = {};  // a later Release of one of its applications
   bool guard_reverts = false;
+  std::string reverted_by = {};  // the Guard of a standing guard that reverts its earlier steps
 };
 
 // Returns nullopt if the next step is to run.

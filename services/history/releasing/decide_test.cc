@@ -70,6 +70,9 @@ TEST_F(ReleaseDecisions, NoJobFollowsARevertASuccessorOrARestore) {
   EXPECT_EQ(decide_before_step(plan, after(3), reverts).value().phase, Phase::kWatching);
   EXPECT_EQ(decide_before_step(plan, after(3), follows).value().reason, Reason::kSuperseded);
   EXPECT_EQ(decide_before_step(plan, after(0), restored).value().reason, Reason::kRestored);
+  Circumstances guarded = at(0);
+  guarded.reverted_by = "release-7";
+  EXPECT_EQ(decide_before_step(plan, after(1), guarded).value().phase, Phase::kFailed);
   plan.steps.pop_back();
   EXPECT_EQ(decide_before_step(plan, after(3), follows).value().phase, Phase::kWatching);
 }

@@ -49,7 +49,8 @@ bool is_copied(const schema::KindInfo& kind) {
   std::string_view resource = kind.builtin_resource();
   bool lists = std::ranges::count(kind.verbs, "list") > 0;
   return kind.stored && !kind.transient && lists && resource != "events" &&
-         resource != "lastoutputs" && resource != "revocations" && kind.group != "metrics.k8s.io";
+         resource != "lastoutputs" && resource != "stagedmanifests" && resource != "revocations" &&
+         kind.group != "metrics.k8s.io";
 }
 
 // Without the certificate, the diagnosis would end such a Problem.

@@ -47,6 +47,7 @@ class Rights {
   }
 
   bool may_read() const {
+    if (a_.kind->builtin_resource() == "stagedmanifests") return false;
     if (has(Right::kGet) || (has(Right::kWatch) && !a_.kind->confidential)) return true;
     return a_.verb != wire::Verb::List && has(Right::kWrite);
   }

@@ -156,7 +156,10 @@ Status take_room(bool writes, size_t* room, OutcomeData* out) {
 }
 
 Status authorize_delegated(const Scope& s, const Delegation& delegation) {
-  if (Status st = delegation.check_identity(s.env.roles, s.view()); !st) return st;
+  // As for a client, a request goes on after it has deleted its own caller's account.
+  const bool has_begun = s.tx != nullptr && s.env.request_start <= s.view().revision();
+  if (Status st = has_begun ? Status() : delegation.check_identity(s.env.roles, s.view()); !st)
+    return st;
   return delegation.check_operation(s.op.verb(), s.kind, s.env.authorizer, s.env.roles, s.view());
 }
 

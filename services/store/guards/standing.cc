@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <optional>
 #include <string>
 
 #include "schemas/bus/event_generated.h"
@@ -33,12 +35,14 @@ bool may(const json::object& user, const Access& access, const Authorizer& autho
          authorizer.authorize(RecordedIdentity(present.get()).as_caller(access), view);
 }
 
+const schema::KindInfo& role_bindings() {
+  return schema::builtin_kind("rbac.authorization.k8s.io", "rolebindings");
+}
+
 bool administers(const json::object& user, std::string_view ns, const Authorizer& authorizer,
                  const Roles& roles, const View& view) {
-  const schema::KindInfo& bindings =
-      schema::builtin_kind("rbac.authorization.k8s.io", "rolebindings");
-  return may(user, {.verb = wire::Verb::Create, .kind = &bindings, .ns = ns}, authorizer, roles,
-             view);
+  return may(user, {.verb = wire::Verb::Create, .kind = &role_bindings(), .ns = ns}, authorizer,
+             roles, view);
 }
 
 // The account of Flux often has all rights, but carries out what others have committed.
@@ -51,7 +55,7 @@ bool is_administrator(const json::object& user, std::string_view ns, const Autho
 }
 
 // An event has no groups, so they come from the person's User or Login.
-json::object author_of(const wire::Event& event, const View& view) {
+json::object author_with_groups(const wire::Event& event, const View& view) {
   const std::string_view name = text_of(event.user());
   if (name.empty()) return {{"name", text_of(event.actor())}, {"actor", true}};
   json::array groups{"system:authenticated"};
@@ -67,6 +71,26 @@ json::object author_of(const wire::Event& event, const View& view) {
     for (const json::value& group : array_in(spec, "groups")) groups.push_back(group);
   }
   return {{"name", name}, {"groups", std::move(groups)}};
+}
+
+// An event names no credential, so the author's isn't checked. A person whose known groups don't
+// permit the change has others, as from a certificate, and these may be an administrator's.
+bool may_be_by_administrator(const wire::Event& event, const Authorizer& authorizer,
+                             const View& view) {
+  if (inquiry::author_of(text_of(event.actor()), text_of(event.user())) != inquiry::Author::kPerson)
+    return false;
+  const RecordedIdentity author(author_with_groups(event, view));
+  auto is_allowed = [&](wire::Verb verb, const schema::KindInfo* kind, std::string_view name) {
+    const Access access{
+        .verb = verb, .kind = kind, .ns = text_of(event.namespace_()), .name = name};
+    return static_cast<bool>(authorizer.authorize(author.as_caller(access), view));
+  };
+  const auto* kind = view.kinds().by_resource(text_of(event.group()), text_of(event.resource()));
+  auto may_write = [&](wire::Verb verb) { return is_allowed(verb, kind, text_of(event.name())); };
+  using enum wire::Verb;
+  return is_allowed(Create, &role_bindings(), "") ||
+         (kind != nullptr &&
+          std::ranges::none_of(std::array{Patch, Update, Create, Delete}, may_write));
 }
 
 // Guards, undos and the cluster itself never repeat a release. A dry run of a GitOps tool passes,
@@ -97,6 +121,19 @@ bool binds(const Object& guard, const ObjectWrite& write, const Authorizer& auth
 
 }  // namespace
 
+Status check_not_overruling(const ObjectWrite& write, const Authorizer& authorizer,
+                            const Roles& roles, const View& view) {
+  const json::object& writer = object_in(object_in(write.old, "status"), "writer");
+  if (!is_administrator(writer, write.ns, authorizer, roles, view) ||
+      administers(recorded_writer(write, view), write.ns, authorizer, roles, view))
+    return {};
+  return kinds::forbidden(
+      *write.kind, write.name,
+      fmt::format("it belongs to the administrator \"{}\", so only an administrator of "
+                  "the namespace can change or delete it",
+                  text_in(writer, "name")));
+}
+
 Status admit_standing_guard(const DelegatorWrite& standing, const Authorizer& authorizer,
                             const Roles& roles, const View& view) {
   const ObjectWrite& write = standing.write;
@@ -110,19 +147,15 @@ Status admit_standing_guard(const DelegatorWrite& standing, const Authorizer& au
   if (write.old.is_null()) {
     if (view.count(*write.kind, std::string(write.ns)) >= kMaxStandingGuards)
       return refuse(fmt::format("a namespace can have {} StandingGuards", kMaxStandingGuards));
-  } else if (const json::object& writer = object_in(object_in(write.old, "status"), "writer");
-             is_administrator(writer, write.ns, authorizer, roles, view) &&
-             !administers(caller, write.ns, authorizer, roles, view)) {
-    return refuse(
-        fmt::format("it belongs to the administrator \"{}\", so only an administrator of "
-                    "the namespace can change or delete it",
-                    text_in(writer, "name")));
+  } else if (Status st = check_not_overruling(write, authorizer, roles, view); !st) {
+    return st;
   }
   if (!standing.proposed) return {};
   json::object& status = make_object(write.now.get_object(), "status");
   if (write.old.is_null())
     status = {{"state", guards::kActive}, {"position", write.revision.value()}};
   status["writer"] = caller;
+  status["byAdministrator"] = is_administrator(caller, write.ns, authorizer, roles, view);
   const Delegation writer({write.kind, std::string(write.ns), ""}, {}, status, roles, view);
   if (Status st = writer.check_standing_rights(authorizer, view); !st)
     return refuse("its writer couldn't revert a release: " + st.error().message);
@@ -143,8 +176,8 @@ Status admit_guarded_release(const DelegatorWrite& guard, json::object* status,
   // All changes of a release have one author.
   const Payload record = view.event(Revision(revisions.back().to_number<uint64_t>()));
   if (record.empty() || !release.contains("revertible")) return {};
-  const json::object author = author_of(*flatbuffers::GetRoot<wire::Event>(record.data()), view);
-  if (is_administrator(author, write.ns, authorizer, roles, view) &&
+  if (may_be_by_administrator(*flatbuffers::GetRoot<wire::Event>(record.data()), authorizer,
+                              view) &&
       !administers(guard.delegation->recorded(), write.ns, authorizer, roles, view)) {
     release.erase("revertible");
     release.erase("contents");
@@ -158,15 +191,16 @@ Status refuse_reverted_values(const ContentWrite& change, const std::vector<Obje
   const ObjectWrite& write = change.write;
   if (is_exempt(change)) return {};
   const ObjectKey key{write.kind, std::string(write.ns), std::string(write.name)};
-  auto present = [&](const ObjectKey& other) {
-    const Stored found = view.find(other);
-    return found ? found.object(*other.kind) : Object();
+  auto read = [&](const ObjectKey& other, Revision at) -> std::optional<Object> {
+    const auto found = at ? view.find_at(*other.kind, other.ns, other.name, at) : view.find(other);
+    if (!found) return std::nullopt;
+    return *found ? found->object(*other.kind) : Object();
   };
   for (const Object& guard : guards) {
     if (!guards::has_reverted(guard) || guard.annotation(guards::kAllowedAnnotation)) continue;
     const guards::Contents contents = guards::contents_of(guard, view.kinds());
     if (!guards::brings_back(contents, key, change.before, change.after) ||
-        !guards::is_unrepaired(contents, present) || !binds(guard, write, authorizer, roles, view))
+        !guards::is_unrepaired(contents, read) || !binds(guard, write, authorizer, roles, view))
       continue;
     return kinds::forbidden(
         *write.kind, write.name,

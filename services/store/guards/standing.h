@@ -9,6 +9,11 @@
 
 namespace kubus::store {
 
+// Returns kForbidden if the existing object's status.writer is an administrator, and the caller
+// none.
+Status check_not_overruling(const ObjectWrite& write, const Authorizer& authorizer,
+                            const Roles& roles, const View& view);
+
 // Call for each write and deletion of a StandingGuard. Records its writer. Returns kForbidden if
 // the caller couldn't revert, or if it is an administrator's and the caller is none.
 Status admit_standing_guard(const DelegatorWrite& standing, const Authorizer& authorizer,

@@ -1,4 +1,5 @@
-// Release: its spec. The executor records the writer and the changes (services/store/releases).
+// Release and StagedManifest. The executor records the writer and the changes
+// (services/store/releases).
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/kinds.h"
@@ -34,8 +35,21 @@ class ReleaseRules final : public KindBehaviour {
   }
 };
 
+// Nobody can edit a StagedManifest, so nobody could remove these fields.
+class StagedManifestRules final : public KindBehaviour {
+ public:
+  void validate(const json::object*, const json::object& object,
+                FieldErrors* errors) const override {
+    for (const std::string field : {"finalizers", "ownerReferences"}) {
+      if (!array_in(object_in(object, "metadata"), field).empty())
+        errors->forbidden("metadata." + field, "a StagedManifest can't have any");
+    }
+  }
+};
+
 }  // namespace
 
+KUBUS_KIND("kubus.io", StagedManifest, StagedManifestRules);
 KUBUS_KIND("kubus.io", Release, ReleaseRules);
 
 }  // namespace kubus::store::kinds

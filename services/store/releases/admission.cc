@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <set>
 #include <string>
 
 #include "bus/kit/request_group.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/releases/releases.h"
 #include "services/store/errors/errors.h"
+#include "services/store/guards/standing.h"
 #include "services/store/kinds/kinds.h"
 
 namespace kubus::store {
@@ -36,6 +38,21 @@ std::string command_of(std::string_view request_id) {
   return out;
 }
 
+// Otherwise anybody could run manifests that they may not read, also after their cancellation.
+Status check_own_manifests(const ObjectWrite& write, const View& view) {
+  std::set<std::string_view> uids;
+  for (const json::value& part : array_in(object_in(write.now, "spec"), "staged"))
+    uids.insert(text_in(part, "uid"));
+  for (const Object& other : stored_objects(*write.kind, write.ns, view)) {
+    for (const auto* part : Elements(releasing::spec_of_release(other).staged())) {
+      if (!uids.contains(text_of(part->uid()))) continue;
+      return kinds::forbidden(*write.kind, write.name,
+                              fmt::format("a StagedManifest belongs to release/{}", other.name()));
+    }
+  }
+  return {};
+}
+
 Status admit_new_release(const DelegatorWrite& release, const View& view) {
   const ObjectWrite& write = release.write;
   // A chain of Releases could keep a writer's rights at work for ever.
@@ -46,6 +63,7 @@ Status admit_new_release(const DelegatorWrite& release, const View& view) {
                             fmt::format("a namespace can have {} Releases; delete ended ones",
                                         kMaxReleasesInNamespace));
   }
+  if (Status st = check_own_manifests(write, view); !st) return st;
   const int64_t planned_at = number_in(object_in(write.now, "spec"), "plannedAt");
   for (const Object& other : rivals_of(write, view)) {
     if (releasing::is_at_work(other))
@@ -92,10 +110,15 @@ bool hides_manifests(const schema::KindInfo& kind, wire::Verb verb) {
   return kind == releasing::staged_kind() && verb != wire::Verb::Create;
 }
 
-Status admit_release(const DelegatorWrite& release, const View& view) {
+Status admit_release(const DelegatorWrite& release, const Authorizer& authorizer,
+                     const Roles& roles, const View& view) {
   const ObjectWrite& write = release.write;
   if (write.old.is_null()) return admit_new_release(release, view);
-  if (release.subresource.empty()) return {};
+  if (release.subresource.empty()) {
+    const bool runs = text_in(object_in(write.old, "status"), "phase") == releasing::kRunning;
+    if (!runs || release.is_by_controllers()) return {};
+    return check_not_overruling(write, authorizer, roles, view);
+  }
   if (release.is_by_controllers()) return admit_report(release, view);
   return kinds::forbidden(*write.kind, write.name, "only the cluster writes its status");
 }

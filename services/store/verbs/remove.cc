@@ -177,7 +177,9 @@ Step remove_gracefully(Scope& s, Draft* draft, const RemoveOptions& options) {
   draft->now = json::value(draft->old, s.memory);
   draft->manager = writer_of(s, kind).name;
   json::object& object = draft->now.get_object();
-  set_propagation(static_cast<wire::Propagation>(options.propagation), object);
+  // The garbage collector removes its finalizer with a patch.
+  if (std::ranges::count(kind.verbs, "patch") > 0)
+    set_propagation(static_cast<wire::Propagation>(options.propagation), object);
   if (kind == definition_kind()) begin_definition_delete(s, object);
   int64_t grace = kinds::grace_period(kind, object, options.grace_seconds);
   if (!has(object_in(object, "metadata"), "deletionTimestamp")) {

@@ -273,7 +273,8 @@ Step check_delegator(Scope& s, Draft* draft) {
                              s.env.ports.clock.wall_seconds(),
                              s.origin,
                              s.caller.delegation};
-  if (kind == releasing::kind()) return admit_release(write, s.view());
+  if (kind == releasing::kind())
+    return admit_release(write, s.env.authorizer, s.env.roles, s.view());
   if (kind == guards::kind()) return admit_guard(write, s.env.authorizer, s.env.roles, s.view());
   return admit_standing_guard(write, s.env.authorizer, s.env.roles, s.view());
 }

@@ -120,6 +120,53 @@ TEST_F(ReleaseRights, NobodyInTheNamespaceReadsOrReplacesItsManifests) {
   EXPECT_FALSE(get("configmaps", "shop", "b"));
 }
 
+TEST_F(ReleaseRights, NoOtherReleaseRunsItsManifests) {
+  add("configmaps", "a", "{}");
+  submit("bob");
+  const json::object copy{{"metadata", json::object{{"name", "copy"}}},
+                          {"spec", release().at("spec")}};
+  EXPECT_THAT(create_as("bob", "releases", "shop", json::serialize(copy)).message(),
+              HasSubstr("belongs to release/r"));
+}
+
+TEST_F(ReleaseRights, ItsManifestsHaveNoFinalizer) {
+  EXPECT_FALSE(create_as("bob", "stagedmanifests", "shop",
+                         R"({"metadata":{"name":"s","finalizers":["a.test/b"]}})"));
+  (void)stage("bob");
+  grant("ann", "shop", "all", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+  wire::RequestT removal = request(Verb::Delete, "stagedmanifests", "shop", "r-1");
+  removal.operations[0]->propagation = wire::Propagation::Foreground;
+  EXPECT_TRUE(as("ann", std::move(removal)));
+  EXPECT_FALSE(get("stagedmanifests", "shop", "r-1"));
+}
+
+TEST_F(ReleaseRights, ItsStatusQuotesNoErrorAboutASecret) {
+  add("secrets", "a", "{}", "default").is_public = true;
+  submit("bob");
+  let_run();
+  EXPECT_EQ(release().text("status.message"), "the change of an object was refused");
+}
+
+TEST_F(ReleaseRights, NoEditorEndsThatOfAnAdministrator) {
+  add("configmaps", "a", "{}");
+  submit("ann");
+  EXPECT_THAT(as("bob", request(Verb::Delete, "releases", "shop", "r")).message(),
+              HasSubstr("administrator"));
+  EXPECT_FALSE(may("bob", Verb::Delete, "stagedmanifests", "shop", "r-1"));
+  let_run();
+  EXPECT_TRUE(as("bob", request(Verb::Delete, "releases", "shop", "r")));
+}
+
+TEST_F(ReleaseRights, ItCanDeleteItsWritersAccount) {
+  const char* account = "system:serviceaccount:shop:deployer";
+  put({{"serviceaccounts", "deployer", "{}"}, binding("deployer", "edit", account)});
+  add("configmaps", "a", "{}").operations =
+      request(Verb::Delete, "serviceaccounts", "shop", "deployer").operations;
+  submit(account);
+  let_run();
+  EXPECT_EQ(end(), "Completed ");
+}
+
 TEST_F(ReleaseRights, ItsSpecCanOnlyBeCancelled) {
   add("configmaps", "a", "{}");
   submit("bob");

@@ -27,6 +27,13 @@ struct StandingGuards : ::testing::Test, GuardedCluster {
                                const char* name = "all") {
     return {"standingguards", name, fmt::format(R"({{"spec":{}}})", spec)};
   }
+  static GuardedWrite secret(const char* value) {
+    return {"secrets", "key", fmt::format(R"({{"stringData":{{"key":"{}"}}}})", value)};
+  }
+  GuardedWrite reader(const char* image) {
+    return app("web", image, "", "deployments",
+               R"("env":[{"name":"K","valueFrom":{"secretKeyRef":{"name":"key","key":"key"}}}],)");
+  }
   // Returns "STATE REASON" of each Guard, oldest first.
   std::string results() {
     std::vector<std::string> out;
@@ -136,6 +143,29 @@ TEST_F(StandingGuards, LeaveACommandToItsOwnGuard) {
   EXPECT_EQ(results(), "Kept NoProblem");
 }
 
+TEST_F(StandingGuards, LeaveACommandWhoseGuardWasDeleted) {
+  put(guarded({app("web", "web:bad")}, R"({"confirmSeconds":600})"), "eve");
+  run(5);
+  ASSERT_NE(results(), "");
+  put({{"guards", last_name, ""}}, "eve");
+  restart_controllers();
+  run(60);
+  EXPECT_EQ(image(), "web:bad");
+}
+
+TEST_F(StandingGuards, GoOnAfterAReleaseThatTheyMayNotRevert) {
+  grant("tom", "shop", "tom", R"({"apiGroups":["kubus.io","apps"],"resources":["*"],"verbs":["*"]},
+      {"apiGroups":["*"],"resources":["*"],"verbs":["get","list","watch"]})");
+  put({standing(R"({"watchSeconds":21})")}, "tom");
+  put({config("web", "new")}, "eve");
+  run(20);
+  EXPECT_EQ(get("standingguards", "shop", "all").text("status.state"), "Blocked");
+  put({app("other", "web:bad")}, "eve");
+  run(60);
+  EXPECT_EQ(image("other"), "other:1");
+  EXPECT_EQ(get("standingguards", "shop", "all").text("status.state"), "Active");
+}
+
 TEST_F(StandingGuards, OnlyAlertForAFirstInstallation) {
   put({config("new", "a"), app("new", "web:bad")}, "eve");
   run(60);
@@ -144,13 +174,22 @@ TEST_F(StandingGuards, OnlyAlertForAFirstInstallation) {
   EXPECT_EQ(get("problems", "shop", "guard." + last_name).text("spec.reason"), "GuardFailed");
 }
 
+TEST_F(StandingGuards, RefuseNoSecretAndKeepNoDigestOfOne) {
+  put({secret("old"), reader("web:1")}, "eve");
+  run(60);
+  put({secret("new"), reader("web:bad")}, "eve");
+  run(60);
+  ASSERT_EQ(results(), "Kept NoProblem, Reverted Problem");
+  const Got guard = get("guards", "shop", last_name);
+  for (const boost::json::value& one : guard.at("spec.release.contents").as_array())
+    EXPECT_EQ(text_in(one, "after").empty(), text_in(one, "resource") == "secrets");
+  EXPECT_TRUE(send({secret("new")}, "eve"));
+  EXPECT_FALSE(send({reader("web:bad")}, "eve"));
+  EXPECT_TRUE(send({secret("repaired"), reader("web:bad")}, "eve"));
+}
+
 TEST_F(StandingGuards, NeverRevertASecretAlone) {
-  auto secret = [](const char* value) {
-    return GuardedWrite{"secrets", "key", fmt::format(R"({{"stringData":{{"key":"{}"}}}})", value)};
-  };
-  const char* reads =
-      R"("env":[{"name":"K","valueFrom":{"secretKeyRef":{"name":"key","key":"key"}}}],)";
-  put({secret("old"), app("web", "web:1", "", "deployments", reads)}, "eve");
+  put({secret("old"), reader("web:1")}, "eve");
   run(60);
   put({secret("new")}, "eve");
   restart_web();
@@ -182,6 +221,7 @@ TEST_F(StandingGuards, OfAnEditorOverruleNoAdministrator) {
 
 TEST_F(StandingGuards, OfAnAdministratorBindEverybody) {
   put({standing(R"({"watchSeconds":21})")}, "ann");
+  put({standing(R"({"watchSeconds":1})", "a")}, "bob");
   EXPECT_THAT(send({{"standingguards", "all", ""}}, "bob").message(), HasSubstr("administrator"));
   EXPECT_FALSE(send({standing()}, "bob"));
   release_bad_image("ann");

@@ -3682,11 +3682,13 @@ type GuardedRelease struct {
 }
 
 type ReleasedContent struct {
-	Group    string `json:"group,omitempty" fb:"0"`
-	Resource string `json:"resource,omitempty" fb:"1"`
-	Name     string `json:"name,omitempty" fb:"2"`
-	Before   string `json:"before,omitempty" fb:"3"`
-	After    string `json:"after,omitempty" fb:"4"`
+	Group          string `json:"group,omitempty" fb:"0"`
+	Resource       string `json:"resource,omitempty" fb:"1"`
+	Name           string `json:"name,omitempty" fb:"2"`
+	Before         string `json:"before,omitempty" fb:"3"`
+	After          string `json:"after,omitempty" fb:"4"`
+	BeforeRevision int64  `json:"beforeRevision,omitempty" fb:"5"`
+	AfterRevision  int64  `json:"afterRevision,omitempty" fb:"6"`
 }
 
 type StandingGuard struct {
@@ -3704,10 +3706,11 @@ type StandingGuardSpec struct {
 }
 
 type StandingGuardStatus struct {
-	Writer   *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
-	State    string              `json:"state,omitempty" fb:"1"`
-	Message  string              `json:"message,omitempty" fb:"2"`
-	Position int64               `json:"position,omitempty" fb:"3"`
+	Writer          *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
+	State           string              `json:"state,omitempty" fb:"1"`
+	Message         string              `json:"message,omitempty" fb:"2"`
+	Position        int64               `json:"position,omitempty" fb:"3"`
+	ByAdministrator bool                `json:"byAdministrator,omitempty" fb:"4"`
 }
 
 type TestBaseline struct {

@@ -93,8 +93,7 @@ bool has_reverted(const Object& guard) {
 std::string digest_of_content(const Object& object) {
   if (!object) return "";
   const json::value whole = codec::to_value(object.kind(), object.bytes());
-  const json::array content{object.kind().confidential ? object.uid() : "",
-                            released_spec(object, whole), object_in(whole, "data"),
+  const json::array content{released_spec(object, whole), object_in(whole, "data"),
                             object_in(whole, "binaryData")};
   return token::digest_of(json::serialize(content));
 }
@@ -104,8 +103,10 @@ Contents contents_of(const Object& guard, const schema::Registry& kinds) {
   const v1::GuardedRelease* stored = stored_release(guard);
   for (const auto* one : Elements(stored != nullptr ? stored->contents() : nullptr)) {
     if (const auto* kind = kinds.by_resource(text_of(one->group()), text_of(one->resource()))) {
-      out[{kind, std::string(guard.ns()), string_of(one->name())}] = {string_of(one->before()),
-                                                                      string_of(one->after())};
+      out[{kind, std::string(guard.ns()), string_of(one->name())}] = {
+          string_of(one->before()), string_of(one->after()),
+          Revision(static_cast<uint64_t>(one->before_revision().value_or(0))),
+          Revision(static_cast<uint64_t>(one->after_revision().value_or(0)))};
     }
   }
   return out;
@@ -119,11 +120,17 @@ bool brings_back(const Contents& contents, const ObjectKey& key, const Object& b
          digest_of_content(before) != found->second.after;
 }
 
-bool is_unrepaired(const Contents& contents,
-                   const std::function<Object(const ObjectKey&)>& present) {
+bool is_unrepaired(const Contents& contents, const VersionReader& read) {
   return std::ranges::all_of(contents, [&](const auto& entry) {
-    const std::string now = digest_of_content(present(entry.first));
-    return now == entry.second.before || now == entry.second.after;
+    const auto& [key, content] = entry;
+    const std::optional<Object> present = read(key, Revision());
+    if (!present) return true;
+    const std::string now = digest_of_content(*present);
+    if (!key.kind->confidential) return now == content.before || now == content.after;
+    return std::ranges::any_of(std::array{content.before_at, content.after_at}, [&](Revision at) {
+      const std::optional<Object> version = read(entry.first, at);
+      return !version || digest_of_content(*version) == now;
+    });
   });
 }
 

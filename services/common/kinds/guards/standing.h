@@ -50,17 +50,21 @@ bool has_reverted(const Object& guard);
 std::string digest_of_content(const Object& object);
 
 struct Content {
-  std::string before, after;  // digests
+  std::string before = {}, after = {};  // digests
+  // A digest would confirm a guess of a Secret's value, so a Secret has these instead.
+  Revision before_at = {}, after_at = {};
 };
 using Contents = std::map<ObjectKey, Content>;
 Contents contents_of(const Object& guard, const schema::Registry& kinds);
 
 // Whether a write gives the object the content that the release gave it. Empty objects don't exist.
+// It is false for each Secret, because a write of a Secret alone must never be refused.
 bool brings_back(const Contents& contents, const ObjectKey& key, const Object& before,
                  const Object& after);
 // Whether each object is as before or after the release. A third content may be the repair that
-// the others needed.
-bool is_unrepaired(const Contents& contents,
-                   const std::function<Object(const ObjectKey&)>& present);
+// the others needed. `read` returns an object at a revision, or at 0 the present one. It returns
+// nullopt if that can't be read, and the object then doesn't count.
+using VersionReader = std::function<std::optional<Object>(const ObjectKey&, Revision)>;
+bool is_unrepaired(const Contents& contents, const VersionReader& read);
 
 }  // namespace kubus::guards

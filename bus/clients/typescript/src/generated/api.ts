@@ -480,10 +480,10 @@ export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; can
 export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string>; waitsFor?: string; successor?: string; rule?: string; partial?: boolean; onlyClaimsLeft?: boolean; recovery?: string }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface GuardedRelease { standingGuard?: string; revisions?: Array<number>; revertible?: Array<number>; exemption?: string; contents?: Array<ReleasedContent> }
-export interface ReleasedContent { group?: string; resource?: string; name?: string; before?: string; after?: string }
+export interface ReleasedContent { group?: string; resource?: string; name?: string; before?: string; after?: string; beforeRevision?: number; afterRevision?: number }
 export interface StandingGuard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: StandingGuardSpec; status: StandingGuardStatus }
 export interface StandingGuardSpec { application?: string; watchSeconds?: number }
-export interface StandingGuardStatus { writer?: SubscriptionWriter; state?: string; message?: string; position?: number }
+export interface StandingGuardStatus { writer?: SubscriptionWriter; state?: string; message?: string; position?: number; byAdministrator?: boolean }
 export interface TestBaseline { target?: TestTarget; sent?: number; answered?: number; succeeded?: number; certified?: number }
 export interface TestPath { host?: string; path?: string; text?: string }
 export interface TestPlan { paths?: Array<TestPath>; baselines?: Array<TestBaseline> }
@@ -1158,10 +1158,10 @@ export const layouts = {
   GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string 16:waitsFor:string 17:successor:string 18:rule:string 19:partial:bool 20:onlyClaimsLeft:bool 21:recovery:string',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   GuardedRelease: '0:standingGuard:string 1:revisions:*i64 2:revertible:*i64 3:exemption:string 4:contents:*ReleasedContent',
-  ReleasedContent: '0:group:string 1:resource:string 2:name:string 3:before:string 4:after:string',
+  ReleasedContent: '0:group:string 1:resource:string 2:name:string 3:before:string 4:after:string 5:beforeRevision:i64 6:afterRevision:i64',
   StandingGuard: '0:metadata:ObjectMeta:0 1:spec:StandingGuardSpec:0 2:status:StandingGuardStatus:0',
   StandingGuardSpec: '0:application:string 1:watchSeconds:i32',
-  StandingGuardStatus: '0:writer:SubscriptionWriter 1:state:string 2:message:string 3:position:i64',
+  StandingGuardStatus: '0:writer:SubscriptionWriter 1:state:string 2:message:string 3:position:i64 4:byAdministrator:bool',
   TestBaseline: '0:target:TestTarget 1:sent:i32 2:answered:i32 3:succeeded:i32 4:certified:i32',
   TestPath: '0:host:string 1:path:string 2:text:string',
   TestPlan: '0:paths:*TestPath 1:baselines:*TestBaseline',
