@@ -9,6 +9,8 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/command_group.h"
+#include "cli/releases/snapshot_steps.h"
+#include "cli/releases/submitting.h"
 #include "cli/volumes/reverting.h"
 #include "cli/volumes/snapshotting.h"
 #include "schemas/lib/base/check.h"
@@ -134,8 +136,10 @@ Result<uint64_t> Person::release(const boost::json::value& deployment, const std
   cli::begin_slow_command(*session_);
   const auto step = must(cli::step_of(*session_, {"", key, deployment}, {manager}));
   const ClosedStderr closed;
-  const auto taken = cli::take_release_snapshots(*session_, call, {step}, kTimeout);
-  if (!taken) return taken.error();
+  cli::Script script{key.ns};
+  const auto added = cli::add_snapshot_steps(*session_, call, {step}, kTimeout, &script);
+  if (!added) return added.error();
+  if (Status taken = cli::run_here(*session_, &script).status; !taken) return taken.error();
   return must(cli::send_step(*session_, step, false)).object.revision().value();
 }
 
