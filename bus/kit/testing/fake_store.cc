@@ -57,8 +57,10 @@ void fail_all(size_t operations, wire::ReplyT* reply) {
   const wire::FailureT why = *reply->outcomes.back()->failure;
   reply->outcomes.resize(operations);
   for (auto& outcome : reply->outcomes) {
-    if (!outcome) outcome = std::make_unique<wire::OutcomeT>();
-    if (!outcome->failure) outcome->failure = std::make_unique<wire::FailureT>(why);
+    if (outcome && outcome->failure) continue;
+    // As in the real store, a reverted write names no revision. Nobody would ever see that one.
+    outcome = std::make_unique<wire::OutcomeT>();
+    outcome->failure = std::make_unique<wire::FailureT>(why);
   }
 }
 
