@@ -15,6 +15,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/guards/standing.h"
 #include "services/common/kinds/subscriptions/filter.h"
@@ -38,6 +39,7 @@ ObjectKey key_of(const Invocation& call) {
   std::string name = application_of(call);
   std::ranges::replace_if(
       name, [](char c) { return c == '.' || c == '_'; }, '-');
+  name = to_lower(name);
   return {&guards::standing_kind(), call.options.text("namespace"), name.empty() ? "all" : name};
 }
 
@@ -74,8 +76,15 @@ Status turn_on(const Invocation& call, Session& session) {
 
 Status turn_off(const Invocation& call, Session& session) {
   const ObjectKey key = key_of(call);
-  if (const auto sent = call_aside(session, kit::delete_request(key, std::nullopt, {})); !sent)
-    return sent.error();
+  const auto sent = call_aside(session, kit::delete_request(key, std::nullopt, {}));
+  if (!sent && sent.error().code == Code::kNotFound) {
+    return Error(
+        Code::kNotFound,
+        fmt::format("no standing guard watches {}; `kubus guard status -n {}` shows those of "
+                    "single applications",
+                    scope_text(application_of(call), key.ns), key.ns));
+  }
+  if (!sent) return sent.error();
   fmt::print("standingguard/{} is deleted, and its refusals have ended; running Guards go on\n",
              key.name);
   return {};
@@ -84,9 +93,10 @@ Status turn_off(const Invocation& call, Session& session) {
 // Returns the Guards whose reverted values are refused.
 Result<std::vector<Object>> refusing_guards(const Invocation& call, Session& session) {
   const std::string& ns = call.options.text("namespace");
-  auto all = session.list_all(guards::kind(), ns, "", "");
+  const auto all = session.list_all(guards::kind(), ns, "", "");
   if (!all) return all.error();
-  std::erase_if(all->items, [&](const Object& guard) {
+  std::vector<Object> out = all->items;
+  std::erase_if(out, [&](const Object& guard) {
     if (!guards::has_reverted(guard) || guard.annotation(guards::kAllowedAnnotation)) return true;
     const std::string standing = guard.field("spec.release.standingGuard").value_or("");
     auto read = [&](const ObjectKey& key, Revision at) {
@@ -94,9 +104,9 @@ Result<std::vector<Object>> refusing_guards(const Invocation& call, Session& ses
       return found ? std::optional(*found) : std::nullopt;
     };
     return !session.get({&guards::standing_kind(), ns, standing}) ||
-           !guards::is_unrepaired(guards::contents_of(guard, session.kinds()), read);
+           !guards::is_unrepaired(guards::contents_of(guard, session.kinds(), all->items), read);
   });
-  return std::move(all->items);
+  return out;
 }
 
 Status allow(const Invocation& call, Session& session) {
@@ -135,12 +145,14 @@ Status show(const Invocation& call, Session& session) {
   for (const Object& one : all->items) {
     auto field = [&](const char* path) { return printable(one.field(path).value_or("")); };
     const std::chrono::seconds time(parse_integer<int64_t>(field("spec.watchSeconds")).value_or(0));
+    const std::string application = field("spec.application");
     fmt::print("standingguard/{} watches {} for {}, with the rights of {}\n", one.name(),
-               scope_text(field("spec.application"), ns), duration_text(time),
+               scope_text(application, ns), duration_text(time),
                bus::shown_name(field("status.writer.name")));
     if (field("status.state") == guards::kBlocked)
-      fmt::print("  It is blocked: {}\n  `kubus guard on` gives it your rights.\n",
-                 field("status.message"));
+      fmt::print(
+          "  It is blocked: {}\n  `kubus guard on{} -n {} --for {}s` gives it your rights.\n",
+          field("status.message"), application.empty() ? "" : " " + application, ns, time.count());
   }
   for (const Object& guard : *refusing) {
     fmt::print("guard/{} refuses its values: {}\n", guard.name(),

@@ -98,6 +98,8 @@ Status cancel(const Invocation& call) {
                       word.substr(word.find('/') + 1)};
   auto sent =
       call_aside(**session, kit::merge_patch_request(key, R"({"spec":{"cancelled":true}})", {}));
+  if (!sent && sent.error().code == Code::kNotFound)
+    sent.error().message += fmt::format("; `kubus get releases -n {}` shows the names", key.ns);
   if (!sent) return sent.error();
   releasing::Progress progress;
   const Deadline deadline(**session, std::chrono::minutes(1));

@@ -93,6 +93,7 @@ eventually 20 Cancelled last .status.phase
 in_db 'touch /data/five'
 ann wait job/migrate -n team --for condition=Complete >/dev/null
 equal /four version
+expect "ended before its last step" ann releases --limit 1
 
 say "after a second try, the way back leads to the files from before the first"
 ROW=five ann compose up --timeout 90 >/dev/null
@@ -102,3 +103,10 @@ for _ in 1 2; do ROW=harm THEN=false refuse "--with-data" ann compose up --timeo
 equal "$good harm harm" rows
 ann undo last --with-data --yes >/dev/null
 equal "$good" rows
+
+say "a standing guard reverts an unguarded up, and names its snapshot"
+ann guard on -n team --for 3s
+sed -i 's/exec httpd.*8000/exit 1/' compose.yaml
+ROW=five ann compose up --wait=false >/dev/null
+eventually 90 "reverted by its guard" ann releases --limit 1
+expect "--with-data" ann guard status -n team

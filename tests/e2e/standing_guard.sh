@@ -51,8 +51,10 @@ visitor=$!
 ann guard on --for 10s
 
 say "a bad upgrade is reverted, and its check fails"
-refuse revert ann check --for 10s -- helm upgrade shop chart --set greeting=second,port=8081
-eventually 60 "Reverted" outcomes
+upgrade second 8081 >/dev/null
+eventually 90 "Reverted" outcomes
+revision=$(ann releases -o json | jq '.items[0].revision')
+refuse "it reverted the changes" ann check --for 1s --since $((revision - 1)) --by ann
 eventually 30 first visit
 expect deployed helm status shop
 

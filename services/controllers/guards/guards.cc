@@ -35,11 +35,15 @@ Result<bool> may_still_refuse(inquiry::Source& cluster, const Object& guard) {
   const auto standing = inquiry::read_version(
       cluster, {&guards::standing_kind(), std::string(guard.ns()), name}, Revision());
   if (!standing) return standing.error();
+  const auto all =
+      inquiry::read_objects(cluster, {&guards::kind(), std::string(guard.ns()), {}}, "", "", {});
+  if (!all) return all.error();
   auto read = [&](const ObjectKey& key, Revision at) {
     const auto found = inquiry::read_version(cluster, key, at);
     return found ? std::optional(*found) : std::nullopt;
   };
-  return *standing && guards::is_unrepaired(guards::contents_of(guard, cluster.kinds()), read);
+  return *standing &&
+         guards::is_unrepaired(guards::contents_of(guard, cluster.kinds(), *all), read);
 }
 
 }  // namespace

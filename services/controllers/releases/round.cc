@@ -108,7 +108,6 @@ Result<std::string> reverting_guard(inquiry::Source& cluster, const Object& rele
   const auto all =
       inquiry::read_objects(cluster, {&guards::kind(), std::string(release.ns()), {}}, "", "", {});
   if (!all) return all.error();
-  const std::string mark = std::string(releasing::kRunBy) + std::string(release.name());
   for (const Object& guard : *all) {
     const auto guarded = guards::release_of(guard);
     if (!guarded || !guards::has_reverted(guard) ||
@@ -116,7 +115,8 @@ Result<std::string> reverting_guard(inquiry::Source& cluster, const Object& rele
       continue;
     const auto last = inquiry::events_with_objects(cluster, {guarded->revisions.back()});
     if (!last) return last.error();
-    if (!last->empty() && text_of(last->front()->source()).contains(mark))
+    if (!last->empty() &&
+        releasing::release_in_source(text_of(last->front()->source())) == release.name())
       return std::string(guard.name());
   }
   return std::string();

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <map>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -65,6 +67,31 @@ bool is_rule(const schema::KindInfo& kind) {
          resource == "limitranges" || resource == "networkpolicies";
 }
 
+// Commands for other workloads belong to other applications, also if nothing labels them. The
+// commands between them, as for a Service, stay with the earlier one.
+std::vector<Changes> split_by_workloads(const Changes& changes) {
+  std::vector<Changes> out(1);
+  std::set<ObjectKey> workloads;  // of out.back()
+  for (auto at = changes.begin(); at != changes.end();) {
+    const auto end = std::find_if(at, changes.end(),
+                                  [&](const Change& one) { return one.command != at->command; });
+    std::set<ObjectKey> own;
+    for (const Change& one : std::ranges::subrange(at, end)) {
+      if (guards::is_workload(*one.key.kind)) own.insert(one.key);
+    }
+    const bool are_others = !own.empty() && !workloads.empty() &&
+                            std::ranges::find_first_of(own, workloads) == own.end();
+    if (are_others && at->unit.empty()) {
+      out.emplace_back();
+      workloads.clear();
+    }
+    workloads.merge(own);
+    out.back().insert(out.back().end(), at, end);
+    at = end;
+  }
+  return out;
+}
+
 }  // namespace
 
 bool is_configuration(const ObjectKey& key) {
@@ -104,11 +131,7 @@ std::optional<Change> change_of(const kit::EventView& event) {
   out.applications = {out.unit, releases::application_in(metadata).name};
   if (guards::is_workload(*out.key.kind)) out.applications.insert(out.key.name);
   out.applications.erase("");
-  const std::string_view source = text_of(event->source());
-  if (const size_t at = source.rfind(releasing::kRunBy); at != std::string_view::npos) {
-    const std::string_view rest = source.substr(at + releasing::kRunBy.size());
-    out.run_by = rest.substr(0, rest.find(','));
-  }
+  out.run_by = releasing::release_in_source(text_of(event->source()));
   return out;
 }
 
@@ -138,7 +161,7 @@ std::vector<Changes> take_complete(Changes* pending, int64_t now_ns,
     // The clock may have been set back.
     const bool is_quiet = std::abs(now_ns - release.back().time_ns) >= kQuietNs;
     if (is_quiet && !is_at_work(release.back().run_by)) {
-      out.push_back(std::move(release));
+      std::ranges::move(split_by_workloads(release), std::back_inserter(out));
     } else {
       pending->insert(pending->end(), release.begin(), release.end());
     }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -18,7 +19,9 @@
 #include "services/controllers/standingguards/coverage.h"
 #include "services/controllers/values.h"
 #include "services/history/inquiry/lane_pages.h"
+#include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/points.h"
+#include "services/history/undo/release_snapshots.h"
 
 namespace kubus::controllers::standingguard {
 namespace {
@@ -130,6 +133,17 @@ class StandingRound {
     std::erase_if(*release, [&](const Change& one) { return commands.contains(one.command); });
   }
 
+  // With it, the Guard names the snapshots that `compose up` has taken.
+  std::optional<std::string> snapshots_mark(const Change& change) {
+    if (change.run_by.empty()) return std::nullopt;
+    const auto all = inquiry::read_objects(writer_, {&snapshots::kind(), key_.ns, {}}, "", "", {});
+    for (const Object& one : all ? *all : std::vector<Object>()) {
+      if (inquiry::precedes_request(one, change.command))
+        return std::string(one.annotation(snapshots::kBeforeCommand).value());
+    }
+    return std::nullopt;
+  }
+
   // ---- writing ----
 
   Status guard_complete_releases() {
@@ -172,8 +186,9 @@ class StandingRound {
     make_object(spec, "release")["standingGuard"] = key_.name;
     if (const auto plan = found_.baselines.before(release.front().time_ns))
       spec["testRequests"] = test_requests::to_json(*plan);
-    const json::object metadata{
-        {"name", fmt::format("release-{}", release.back().revision.value())}};
+    json::object metadata{{"name", fmt::format("release-{}", release.back().revision.value())}};
+    if (const auto mark = snapshots_mark(release.back()))
+      make_object(metadata, "annotations")[snapshots::kBeforeCommand] = *mark;
     auto request = kit::create_request(
         guards::kind(), key_.ns, json::object{{"metadata", metadata}, {"spec", std::move(spec)}},
         {.field_manager = "kubus-guard", .return_object = false});

@@ -1,4 +1,5 @@
 #include "services/history/releases/listing.h"
+#include "services/common/kinds/releases/releases.h"
 
 #include <fmt/format.h>
 
@@ -161,6 +162,7 @@ class Lister {
         inspect_requests(command->changes.front()->time(), &part);
       }
       add_guard(&*release);
+      release->ended_early = has_ended_early(release->command.changes.back());
       add_undo(&*release);
       out->items.push_back(*std::move(release));
     }
@@ -311,6 +313,14 @@ class Lister {
     if (!finding || finding->reason == diagnosis::Reason::kCallsFailing) return false;
     return !finding->pod ||
            finding->pod.meta().creation_timestamp().value_or(0) >= change->time() / kSecondNs;
+  }
+
+  bool has_ended_early(const kit::EventView& change) {
+    const std::string name = releasing::release_in_source(text_of(change->source()));
+    if (name.empty()) return false;
+    const auto last = version_at({&releasing::kind(), string_of(change->namespace_()), name}, 0);
+    const Object object = last ? last->object().value_or(Object()) : Object();
+    return object && releasing::has_left_writes(object);
   }
 
   void add_guard(Release* release) {

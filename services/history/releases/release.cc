@@ -32,6 +32,7 @@ constexpr OutcomeWords kOutcomeWords[] = {
     {"Kept", "good", "kept by its guard"},
     {"JobFailed", "bad", "its Job failed"},
     {"Failed", "bad", "failed"},
+    {"Failed", "bad", "ended before its last step"},
     {"Failed", "bad", "rolled out, but its requests failed"},
     {"RollingOut", "running", "rolling out"},
     {"Replaced", "neutral", "replaced before it was ready"},
@@ -109,6 +110,7 @@ Outcome outcome_of(const Release& release) {
   if (judged && (!is_only_confirmed || !fails)) return *judged;
   const std::optional<HelmRecord>& helm = release.command.helm;
   if (has(State::kFailed) || (helm && helm->status == "failed")) return Outcome::kFailed;
+  if (release.ended_early) return Outcome::kEndedEarly;
   if (fails) return Outcome::kRequestsFail;
   if (has(State::kRunning) || (helm && helm->is_pending())) return Outcome::kRollingOut;
   if (has(State::kReplaced)) return Outcome::kReplaced;

@@ -40,6 +40,7 @@ struct Release {
   std::optional<GuardResult> guard;
   uint64_t undone_at = 0;  // the undo that is still in force
   bool undone_in_part = false;
+  bool ended_early = false;  // its Release object has ended before its last step
 };
 
 // docs/reference/releases.md describes them.
@@ -55,6 +56,7 @@ enum class Outcome : uint8_t {
   kKept,
   kJobFailed,
   kFailed,
+  kEndedEarly,
   kRequestsFail,
   kRollingOut,
   kReplaced,

@@ -198,9 +198,10 @@ Status refuse_reverted_values(const ContentWrite& change, const std::vector<Obje
   };
   for (const Object& guard : guards) {
     if (!guards::has_reverted(guard) || guard.annotation(guards::kAllowedAnnotation)) continue;
-    const guards::Contents contents = guards::contents_of(guard, view.kinds());
-    if (!guards::brings_back(contents, key, change.before, change.after) ||
-        !guards::is_unrepaired(contents, read) || !binds(guard, write, authorizer, roles, view))
+    if (!guards::brings_back(guards::contents_of(guard, view.kinds()), key, change.before,
+                             change.after) ||
+        !guards::is_unrepaired(guards::contents_of(guard, view.kinds(), guards), read) ||
+        !binds(guard, write, authorizer, roles, view))
       continue;
     return kinds::forbidden(
         *write.kind, write.name,

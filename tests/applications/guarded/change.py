@@ -181,7 +181,7 @@ class Change:
             self.result.repaired_by_hand = None
         if not self.result.repaired_by_hand or not ended:
             raise Failure("the repair has failed, or its Guard doesn't end")
-        if self.timing.watch:
+        if self.timing.watch and "refuses its values" in self.installation.guard("status"):
             self.installation.guard("allow")
 
     def repeat_without_guard(self) -> None:

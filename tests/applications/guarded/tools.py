@@ -61,8 +61,8 @@ class ToolInstallation(Installation):
         folder = self.cluster.folder / "gitops"
         return run(GITOPS_TOOLS, folder, command, self.namespace, argument or self.tool, env=as_administrator(self.cluster)).strip()
 
-    def guard(self, *arguments: str) -> None:
-        run(BIN / "kubus", "guard", *arguments, "-n", self.namespace, env=self.environment)
+    def guard(self, *arguments: str) -> str:
+        return run(BIN / "kubus", "guard", *arguments, "-n", self.namespace, env=self.environment)
 
     def deploy(self, what: str, files: Files, seconds: int = 45) -> list[Release]:
         if self.tool == self.application.tool:

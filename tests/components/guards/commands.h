@@ -36,8 +36,10 @@ struct GuardWorld : ApiWorld {
   }
 
   // One atomic request. `user` "": the administrator on the bus.
-  Got send(const std::vector<GuardedWrite>& writes, const std::string& user = "") {
+  Got send(const std::vector<GuardedWrite>& writes, const std::string& user = "",
+           const std::string& id = "") {
     wire::RequestT all;
+    all.id = id;
     all.atomic = true;
     for (const GuardedWrite& write : writes) all.operations.push_back(operation(write));
     return user.empty() ? call(std::move(all)) : as(user, std::move(all));

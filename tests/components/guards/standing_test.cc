@@ -1,6 +1,7 @@
 // Standing guards: what they take for a release, what they revert, and what they refuse afterwards.
 #include <gmock/gmock.h>
 
+#include "bus/kit/request_group.h"
 #include "schemas/lib/base/json_fields.h"
 #include "tests/components/guards/guarded_cluster.h"
 
@@ -97,6 +98,25 @@ TEST_F(StandingGuards, RefuseRevertedValuesUntilTheyChange) {
   run(60);
   world.run_for(std::chrono::hours(3));
   EXPECT_EQ(results(), "");
+}
+
+TEST_F(StandingGuards, RefuseBothOfTwoBadReleasesInARow) {
+  behaviour["web:worse"] = "crash";
+  put({app("web", "web:bad")}, "eve");
+  run(4);
+  put({app("web", "web:worse")}, "eve");
+  run(200);
+  ASSERT_EQ(image(), "web:1");
+  EXPECT_FALSE(send({app("web", "web:bad")}, "eve"));
+  EXPECT_FALSE(send({app("web", "web:worse")}, "eve"));
+}
+
+TEST_F(StandingGuards, TellTheCommandsOfTwoApplicationsApart) {
+  ASSERT_TRUE(send({app("other", "other:2")}, "eve", kit::id_in_group("first")));
+  ASSERT_TRUE(send({app("web", "web:bad")}, "eve", kit::id_in_group("second")));
+  run(60);
+  EXPECT_EQ(image(), "web:1");
+  EXPECT_EQ(image("other"), "other:2");
 }
 
 TEST_F(StandingGuards, LetARepairInAnotherObjectThrough) {

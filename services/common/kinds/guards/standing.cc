@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
+#include <iterator>
 
 #include "schemas/guards/v1/guards_generated.h"
 #include "schemas/lib/base/flat_fields.h"
@@ -98,7 +99,8 @@ std::string digest_of_content(const Object& object) {
   return token::digest_of(json::serialize(content));
 }
 
-Contents contents_of(const Object& guard, const schema::Registry& kinds) {
+Contents contents_of(const Object& guard, const schema::Registry& kinds,
+                     const std::vector<Object>& others) {
   Contents out;
   const v1::GuardedRelease* stored = stored_release(guard);
   for (const auto* one : Elements(stored != nullptr ? stored->contents() : nullptr)) {
@@ -107,6 +109,18 @@ Contents contents_of(const Object& guard, const schema::Registry& kinds) {
           string_of(one->before()), string_of(one->after()),
           Revision(static_cast<uint64_t>(one->before_revision().value_or(0))),
           Revision(static_cast<uint64_t>(one->after_revision().value_or(0)))};
+    }
+  }
+  std::vector<Object> reverted;
+  std::ranges::copy_if(others, std::back_inserter(reverted), has_reverted);
+  std::ranges::sort(reverted, std::greater(),
+                    [](const Object& one) { return release_of(one).value().revisions; });
+  for (const Object& other : reverted) {
+    for (const auto& [key, former] : contents_of(other, kinds)) {
+      const auto own = out.find(key);
+      if (own != out.end() &&
+          (former.after == own->second.before || own->second.earlier.contains(former.after)))
+        own->second.earlier.insert(former.before);
     }
   }
   return out;
@@ -126,7 +140,8 @@ bool is_unrepaired(const Contents& contents, const VersionReader& read) {
     const std::optional<Object> present = read(key, Revision());
     if (!present) return true;
     const std::string now = digest_of_content(*present);
-    if (!key.kind->confidential) return now == content.before || now == content.after;
+    if (!key.kind->confidential)
+      return now == content.before || now == content.after || content.earlier.contains(now);
     return std::ranges::any_of(std::array{content.before_at, content.after_at}, [&](Revision at) {
       const std::optional<Object> version = read(entry.first, at);
       return !version || digest_of_content(*version) == now;

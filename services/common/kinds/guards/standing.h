@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,9 +54,13 @@ struct Content {
   std::string before = {}, after = {};  // digests
   // A digest would confirm a guess of a Secret's value, so a Secret has these instead.
   Revision before_at = {}, after_at = {};
+  // If `before` was a release that another Guard has reverted too: the digests from before that.
+  std::set<std::string> earlier = {};
 };
 using Contents = std::map<ObjectKey, Content>;
-Contents contents_of(const Object& guard, const schema::Registry& kinds);
+// `others`: the Guards of its namespace.
+Contents contents_of(const Object& guard, const schema::Registry& kinds,
+                     const std::vector<Object>& others = {});
 
 // Whether a write gives the object the content that the release gave it. Empty objects don't exist.
 // It is false for each Secret, because a write of a Secret alone must never be refused.

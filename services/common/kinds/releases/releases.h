@@ -18,6 +18,14 @@ inline constexpr std::string_view kRunning = "Running";  // the first phase
 // In the source of an event, between that of the Release's client and the Release's name.
 inline constexpr std::string_view kRunBy = ", run by release/";
 
+// Returns the name of the Release that has sent a write with that source; "" if none has.
+inline std::string release_in_source(std::string_view source) {
+  const size_t at = source.rfind(kRunBy);
+  if (at == std::string_view::npos) return "";
+  const std::string_view rest = source.substr(at + kRunBy.size());
+  return std::string(rest.substr(0, rest.find(',')));
+}
+
 inline const schema::KindInfo& kind() {
   static const schema::KindInfo& kKind = schema::builtin_kind("kubus.io", "releases");
   return kKind;
@@ -45,6 +53,17 @@ inline bool changes_any_of(const Object& release, const std::vector<std::string>
 inline bool is_at_work(const Object& release) {
   const auto& status = status_of_release(release);
   return text_of(status.phase()) == kRunning && !status.yields().value_or(false);
+}
+
+// Whether it has ended, although one of its remaining steps is a write.
+inline bool has_left_writes(const Object& release) {
+  const auto& status = status_of_release(release);
+  if (!status.end_time()) return false;
+  int32_t index = 0;
+  for (const auto* step : Elements(spec_of_release(release).steps())) {
+    if (index++ >= status.done().value_or(0) && text_of(step->action()) == "Write") return true;
+  }
+  return false;
 }
 
 inline int64_t submitted_at(const Object& release) {
