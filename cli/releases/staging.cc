@@ -11,6 +11,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/releases/releases.h"
+#include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/points.h"
 #include "services/history/inquiry/transaction.h"
 #include "services/history/releases/origin.h"
