@@ -7,6 +7,7 @@
 #include "cli/compose/readiness.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/summary.h"
+#include "cli/objects/resources.h"
 #include "schemas/lib/base/json_fields.h"
 
 namespace kubus::cli::compose {

@@ -11,6 +11,7 @@
 #include "cli/compose/readiness.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/summary.h"
+#include "cli/objects/resources.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/host/node/container_options.h"

@@ -22,6 +22,7 @@
 #include "cli/streams/pod_streams.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/undo/undo.h"
 #include "services/history/verdict/aftermath.h"

@@ -12,6 +12,7 @@
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/storage.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli {
 
