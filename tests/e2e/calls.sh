@@ -69,6 +69,9 @@ YAML
 eventually 30 "job/once cart:80 1/0." calls
 eventually 10 calls.shop.n1 cat "$work/heard"
 
+say "the earlier probes of doctor, to the discard port and the API, are no calls"
+equal "" sed -n '/:9 \|:443 /p' <(kubus top calls -A)
+
 say "a restarted kubelet continues, and a deleted Service keeps its name"
 before=$(programs | sort -u)
 kill_component kubelet

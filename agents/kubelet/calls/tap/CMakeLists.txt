@@ -8,7 +8,8 @@ add_custom_command(OUTPUT ${object}
   COMMAND ${KUBUS_BPF_CLANG} -target bpfel -mcpu=v2 -O2 -g -Wall -ffreestanding -ffile-prefix-map=${CMAKE_SOURCE_DIR}=. -I .
     -idirafter ${CMAKE_SYSROOT}/usr/include -idirafter ${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE} -nostdlibinc
     -c ${CMAKE_CURRENT_SOURCE_DIR}/bpf/program.c -o ${object}
-  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} DEPENDS ${inputs} COMMENT "Compiling the eBPF program" VERBATIM)
+  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} DEPENDS ${inputs} ${CMAKE_SOURCE_DIR}/services/common/kinds/calls/probe_ttl.h
+  COMMENT "Compiling the eBPF program" VERBATIM)
 set(embed ${CMAKE_CURRENT_BINARY_DIR}/embed.c)
 file(CONFIGURE OUTPUT ${embed} @ONLY CONTENT [[
 __asm__(".section .rodata\n.balign 8\n.global kubus_tap_begin, kubus_tap_end\n"

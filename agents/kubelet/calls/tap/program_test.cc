@@ -9,6 +9,7 @@
 #include <random>
 
 #include "agents/kubelet/calls/tap/bpf/shared.h"
+#include "services/common/kinds/calls/probe_ttl.h"
 
 extern "C" const char kubus_tap_begin[], kubus_tap_end[];
 
@@ -129,6 +130,22 @@ TEST_F(TapProgram, PassesDamagedPacketsUnchanged) {
   for (tap_counter reached :
        {TAP_ERRORS, TAP_DENIED, TAP_REJECTED, TAP_DROPPED, TAP_FAILED_HANDSHAKES})
     EXPECT_GT(total(reached), 0U) << reached;
+}
+
+TEST_F(TapProgram, IgnoresTheProbesOfDoctor) {
+  constexpr uint8_t kReset = 4;
+  constexpr size_t kTtlOffset = 22;
+  auto refused_with = [&](uint8_t ttl) {
+    port_ = 9;
+    own_port_ = 40000;
+    std::string syn = packet(true, kSyn, "");
+    syn[kTtlOffset] = static_cast<char>(ttl);
+    pass(true, syn);
+    pass(false, packet(false, kReset | kAck, ""));
+    return total(TAP_REFUSED);
+  };
+  EXPECT_EQ(refused_with(KUBUS_PROBE_TTL), 0U);
+  EXPECT_EQ(refused_with(64), 1U);
 }
 
 TEST_F(TapProgram, FindsNoErrorsInRandomBytes) {

@@ -16,6 +16,7 @@
 #include <thread>
 
 #include "services/common/host/interface/interfaces.h"
+#include "services/common/kinds/calls/probe_ttl.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -90,6 +91,8 @@ ProbeResult run_probe(const Probe& probe, std::chrono::milliseconds timeout) {
                   type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   });
   if (fd < 0) return ProbeResult::kNotTried;
+  const int ttl = KUBUS_PROBE_TTL;
+  if (!probe.from.empty()) ::setsockopt(fd, IPPROTO_IP, IP_TTL, &ttl, sizeof ttl);
   bool silent = probe.kind == Probe::Kind::kHost || probe.kind == Probe::Kind::kPort;
   bool passed = silent ? reaches(fd, probe, timeout) : gets_answer(fd, probe, timeout);
   ::close(fd);

@@ -26,7 +26,7 @@ struct Probe {
 // kNotTried: the namespace can't be entered, for example because its Pod has ended.
 enum class ProbeResult : uint8_t { kPassed, kFailed, kNotTried };
 
-// Blocks for up to `timeout`.
+// Blocks for up to `timeout`. A probe from a Pod's namespace doesn't count as a call of that Pod.
 ProbeResult run_probe(const Probe& probe, std::chrono::milliseconds timeout);
 
 // Returns the network namespaces that are mounted in a directory, by their IPv4 addresses.

@@ -7,6 +7,7 @@
 #include <linux/ipv6.h>
 
 #include "agents/kubelet/calls/tap/bpf/state.h"
+#include "services/common/kinds/calls/probe_ttl.h"
 
 enum { FIN = 1, SYN = 2, RST = 4, ACK = 16 };
 enum { PEEK_SIZE = 48 };
@@ -76,6 +77,8 @@ static __always_inline const __u8* read_ip(struct __sk_buff* skb, struct packet*
     const struct iphdr* ip = header_at(skb, p, sizeof *ip);
     if (!ip) return NULL;
     if (ip->frag_off & bpf_htons(0x1fff)) return NULL;  // a later fragment
+    // A probe begins no flow, so its reply isn't counted either.
+    if (from_pod && ip->ttl == KUBUS_PROBE_TTL) return NULL;
     source[0] = source[1] = target[0] = target[1] = 0;
     source[2] = target[2] = bpf_htonl(0xffff);
     source[3] = ip->saddr;
