@@ -37,13 +37,13 @@ Result<http::ClientRequest> request_of(HttpPost post) {
                              post.timeout};
 }
 
-Result<ClientAnswer> answer_of(const Result<ClientAnswer>& got, bus::Duration timeout) {
+Result<ClientAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duration timeout) {
   if (!got && got.error().code == Code::kTimeout)
     return Error(
         Code::kTimeout,
         "no answer within " + std::to_string(timeout / std::chrono::milliseconds(1)) + " ms");
   if (!got) return got.error();
-  return ClientAnswer{got->status, got->headers, std::string(utf8_prefix(got->body, kShownBytes))};
+  return ClientAnswer{got->status, got->headers, got->body};
 }
 
 namespace {
@@ -52,8 +52,12 @@ class WebhookClient final : public HttpClient {
  public:
   explicit WebhookClient(std::unique_ptr<http::Downloader> client) : client_(std::move(client)) {}
   void post(HttpPost request, Done done) override {
-    auto then = [done = std::move(done), timeout = request.timeout](
-                    const Result<ClientAnswer>& got) { done(answer_of(got, timeout)); };
+    auto then = [done = std::move(done),
+                 timeout = request.timeout](const Result<http::ClientAnswer>& got) {
+      auto answer = answer_of(got, timeout);
+      if (answer) answer->body.resize(utf8_prefix(answer->body, kShownBytes).size());
+      done(std::move(answer));
+    };
     client_->fetch(request_of(std::move(request)), kMostAnswerBytes, std::move(then));
   }
 

@@ -22,7 +22,7 @@ Result<std::unique_ptr<HttpClient>> make_http_client(boost::asio::io_context& lo
 
 inline constexpr size_t kMostAnswerBytes = 64 << 10;
 Result<http::ClientRequest> request_of(HttpPost post);
-// Shortens the body to what messages show, and names the timeout in its error.
-Result<ClientAnswer> answer_of(const Result<ClientAnswer>& got, bus::Duration timeout);
+// Names the timeout in its error.
+Result<ClientAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duration timeout);
 
 }  // namespace kubus::bridge

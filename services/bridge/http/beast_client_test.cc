@@ -193,7 +193,7 @@ TEST_F(BeastClientTest, NothingIsToldAfterItsEnd) {
   EXPECT_FALSE(told);
 }
 
-TEST_F(BeastClientTest, ASubscriptionGetsNoTextFromInsideTheCluster) {
+TEST_F(BeastClientTest, AnswersFromInsideTheClusterAreMarked) {
   server.answer = [](const auto&) { return "HTTP/1.1 400 No\r\nContent-Length: 4\r\n\r\nrows"; };
   std::vector<ip::Address> machines;
   Network network(*ip::parse_range_list("127.0.0.1/32"), [&] { return machines; });
@@ -201,11 +201,29 @@ TEST_F(BeastClientTest, ASubscriptionGetsNoTextFromInsideTheCluster) {
   client = std::move(make_guarded_client(loop, network, "").value());
   HttpPost request = to("/");
   request.url.host = "localhost";
-  EXPECT_EQ(post(request).value().body, "rows");
+  EXPECT_FALSE(post(request).value().from_inside);
   machines.push_back(*ip::parse_address("127.0.0.1"));
   ClientAnswer answer = post(request).value();
   EXPECT_EQ(answer.status, 400);
-  EXPECT_EQ(answer.body, "");
+  EXPECT_TRUE(answer.from_inside);
+  client.reset();
+}
+
+TEST_F(BeastClientTest, OnlyARedirectToAnotherResourceDivertsARequest) {
+  Server second(loop);
+  second.answer = [](const auto&) { return "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"; };
+  Network network(*ip::parse_range_list("127.0.0.1/32"));
+  network.set_complete();
+  client = std::move(make_guarded_client(loop, network, "").value());
+  auto is_diverted = [&](const char* from, const char* target) {
+    server.answer = [location = second.url(target)](const auto&) {
+      return "HTTP/1.1 307 Go\r\nContent-Length: 0\r\nLocation: " + location + "\r\n\r\n";
+    };
+    return post(to(from)).value().diverted;
+  };
+  EXPECT_FALSE(is_diverted("/hook?a", "/hook/?a"));
+  EXPECT_TRUE(is_diverted("/hook", "/login?next=/hook"));
+  EXPECT_TRUE(is_diverted("/", "/"));
   client.reset();
 }
 

@@ -44,6 +44,14 @@ Status redirect(std::string location, HttpPost* request) {
   return {};
 }
 
+// A move to https, to another host or to a path with a final slash keeps the resource. The root of
+// another host is rather its home page.
+bool is_same_resource(const Url& from, const Url& to) {
+  auto path_of = [](std::string_view target) { return trimmed(take_until(&target, '?'), "/"); };
+  if (path_of(from.target) != path_of(to.target)) return false;
+  return !path_of(to.target).empty() || (from.host == to.host && from.tls != to.tls);
+}
+
 class GuardedClient final : public HttpClient {
  public:
   GuardedClient(const Network& network, std::string ns) : network_(network), ns_(std::move(ns)) {}
@@ -125,17 +133,26 @@ class GuardedClient final : public HttpClient {
   void send(HttpPost post, size_t turn, int redirects, Done done) {
     auto request = request_for(post, turn);
     auto then = [this, post = std::move(post), turn, redirects,
-                 done = std::move(done)](Result<ClientAnswer> got) mutable {
-      if (got && was_inside_) got->body.clear();
+                 done = std::move(done)](const Result<http::ClientAnswer>& got) mutable {
       if (!got || got->status / 100 == 5) ++turn_;
       if (!got && redirects > 0)
         return done(
             Error(got.error().code, fmt::format("after a redirect: {}", got.error().message)));
-      if (!got || !repeats_request(got->status)) return done(answer_of(got, post.timeout));
+      if (!got || !repeats_request(got->status)) {
+        auto answer = answer_of(got, post.timeout);
+        if (answer) answer->from_inside = was_inside_;
+        return done(std::move(answer));
+      }
       if (redirects == kMaxRedirects)
         return done(Error(Code::kUnavailable, "the target redirects too often"));
+      const Url from = post.url;
       if (Status s = redirect(got->header("location"), &post); !s) return done(s.error());
-      send(std::move(post), turn, redirects + 1, std::move(done));
+      auto marked = [diverted = !is_same_resource(from, post.url),
+                     done = std::move(done)](Result<ClientAnswer> answer) {
+        if (answer && diverted) answer->diverted = true;
+        done(std::move(answer));
+      };
+      send(std::move(post), turn, redirects + 1, std::move(marked));
     };
     client_->fetch(std::move(request), kMostAnswerBytes, std::move(then));
   }

@@ -1,5 +1,5 @@
 // The HTTP client of Subscriptions. It connects only to addresses that the Network permits, finds
-// Services by their names, and follows redirects. Answers from inside the cluster have no text.
+// Services by their names, and follows redirects. It marks answers from inside the cluster.
 // Loop thread only.
 #pragma once
 

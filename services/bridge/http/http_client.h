@@ -3,9 +3,12 @@
 
 #include <charconv>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "bus/ports/clock.h"
 #include "schemas/lib/base/result.h"
@@ -14,7 +17,6 @@
 
 namespace kubus::bridge {
 
-using http::ClientAnswer;
 using targets::parse_url;
 using targets::Url;
 
@@ -27,6 +29,21 @@ struct HttpPost {
   // The same holds for the recipients of an e-mail.
   bool to_all_endpoints = false;
   bool body_has_credentials = false;  // then no redirect to another server is followed
+};
+
+struct ClientAnswer {
+  // For an e-mail, the SMTP reply to its content; 0 if the server has accepted no recipient.
+  int status = 0;
+  http::Headers headers = {};  // names in lower case
+  std::string body = {};
+  // A redirect has led to another resource, and not just to another address of the same one.
+  bool diverted = false;
+  // The server is inside the cluster. The body must not reach a status or a log.
+  bool from_inside = false;
+  // For an e-mail, the SMTP reply to each recipient, by its index in MailAccount::to.
+  std::map<size_t, int> recipient_replies = {};
+
+  std::string header(std::string_view name) const { return http::first_header(headers, name); }
 };
 
 struct MailAccount {

@@ -1,11 +1,9 @@
 #include "services/bridge/sinks/heartbeat.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "schemas/lib/base/lifetime.h"
-#include "schemas/lib/base/phrases.h"
+#include "services/bridge/sinks/receipt.h"
 
 namespace kubus::bridge {
 namespace {
@@ -61,9 +59,8 @@ class Heartbeat final : public TargetSink {
     HttpPost request{.url = endpoint_.address.url,
                      .message = {.method = "GET", .headers = endpoint_.headers}};
     client_->post(std::move(request), [done](const Result<ClientAnswer>& answer) {
-      if (!answer) return done(answer.error());
-      if (answer->status / 100 == 2) return done({});
-      done(Error(Code::kUnavailable, fmt::format("{}{}", phrase::kTargetAnswers, answer->status)));
+      const Receipt receipt = receipt_of(targets::Type::kHeartbeat, 1, answer, false);
+      done(receipt.is_taken() ? Status() : Error(Code::kUnavailable, receipt.why));
     });
   }
 

@@ -7,8 +7,6 @@
 
 #include "bus/subscription_subjects.h"
 #include "schemas/lib/base/backoff.h"
-#include "schemas/lib/base/phrases.h"
-#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/sinks/chat.h"
 #include "services/bridge/sinks/endpoint.h"
@@ -18,6 +16,7 @@
 #include "services/bridge/sinks/links.h"
 #include "services/bridge/sinks/message_source.h"
 #include "services/bridge/sinks/nats_subjects.h"
+#include "services/bridge/sinks/receipt.h"
 #include "services/common/kinds/targets/spec.h"
 
 namespace kubus::bridge {
@@ -28,7 +27,6 @@ using targets::Type;
 
 constexpr size_t kMaxCloudEventBytes = 16 << 20;
 constexpr size_t kMaxChatItems = 4096, kMaxBatchItems = 100;
-constexpr int kBadMessage = 400, kPayloadTooLarge = 413, kUnprocessable = 422;
 // Slack accepts one message a second. After kChatBurst in a row, the pause doubles.
 constexpr seconds kChatPause{1}, kMaxChatPause{30};
 constexpr int kChatBurst = 5;
@@ -36,10 +34,9 @@ constexpr size_t kChatBacklogBytes = 512 << 10;
 constexpr seconds kAlertRefresh{30}, kAlertRetry{5};
 constexpr size_t kMaxResolvedAlerts = 1000;
 
-// Whether the target objects to the content, so that the same request would fail again.
-bool is_refusal(const Result<ClientAnswer>& answer) {
-  return answer && (answer->status == kBadMessage || answer->status == kPayloadTooLarge ||
-                    answer->status == kUnprocessable);
+Delivery delivery_of(const Receipt& receipt, size_t count) {
+  if (receipt.is_taken()) return {.taken = count, .skipped = receipt.why};
+  return {.problem = Error(Code::kUnavailable, receipt.why), .not_before = receipt.retry_after};
 }
 
 std::string cloudevent_text(const Item& item, const Message& message, std::string_view source,
@@ -125,50 +122,70 @@ class HttpTarget : public MessageSink {
   void post(const Items& items, Messages messages, Done done) {
     Messages first_half = messages.first((messages.size() + 1) / 2);
     auto then = [this, items, half = std::vector(first_half.begin(), first_half.end()),
-                 count = messages.size(),
-                 done = std::move(done)](const Result<ClientAnswer>& answer) {
-      if (!is_refusal(answer)) return done(judge(count, answer));
-      if (count == 1) return post_shortened(items, half.front(), answer, done);
-      if (answer->status == kPayloadTooLarge) return done(judge(count, answer));
+                 count = messages.size(), done = std::move(done)](const Receipt& receipt) {
+      if (!receipt.is_refusal()) return done(delivery_of(receipt, count));
+      if (count == 1 && reported_gap_ == half.front().revision) {
+        return done({.taken = 1,
+                     .skipped = fmt::format("the change of revision {} was skipped: {}",
+                                            reported_gap_->value(), receipt.why)});
+      }
+      if (count == 1) return post_shortened(items, half.front(), receipt, done);
+      if (receipt.outcome == Receipt::Outcome::kTooLarge) accepted_items_ = count / 2;
       Items part = items;
       part.resize(std::min(part.size(), half.size()));
       post(part, half, done);
     };
-    client_->post(request_for(items, messages, kMaxCloudEventBytes), std::move(then));
+    attempt(items, messages, kMaxCloudEventBytes, std::move(then));
+  }
+
+  // Sends one request, which contains `messages`.
+  virtual void transmit(HttpPost request, Messages /*messages*/, HttpClient::Done done) {
+    client_->post(std::move(request), std::move(done));
   }
 
  private:
+  void attempt(const Items& items, Messages messages, size_t max_event_bytes,
+               std::function<void(const Receipt&)> done) {
+    auto then = [this, count = messages.size(),
+                 done = std::move(done)](const Result<ClientAnswer>& answer) {
+      // Servers quote credentials in errors, in any encoding.
+      done(receipt_of(target_.type, count, answer, !endpoint_.confidential));
+    };
+    transmit(request_for(items, messages, max_event_bytes), messages, std::move(then));
+  }
+
   // Leaves out the object and the values.
-  void post_shortened(const Items& items, Message message, const Result<ClientAnswer>& refusal,
-                      Done done) {
-    bool has_object = message.event && (target_.type == Type::kWebhook || target_.body);
-    if (message.changes.empty() && !has_object) return post_gap(message, refusal, std::move(done));
+  void post_shortened(const Items& items, const Message& whole, const Receipt& refusal, Done done) {
+    bool has_object = whole.event && (target_.type == Type::kWebhook || target_.body);
+    if (whole.changes.empty() && !has_object)
+      return post_gap(items, whole, refusal, std::move(done));
+    Message message = whole;
     message.changes.clear();
     if (target_.body) message.event.reset();
-    client_->post(request_for(items, {&message, 1}, 0),
-                  [this, message, done = std::move(done)](const Result<ClientAnswer>& answer) {
-                    is_refusal(answer) ? post_gap(message, answer, done) : done(judge(1, answer));
-                  });
+    attempt(items, {&message, 1}, 0,
+            [this, items, whole, done = std::move(done)](const Receipt& receipt) {
+              if (!receipt.is_refusal()) return done(delivery_of(receipt, 1));
+              post_gap(items, whole, receipt, done);
+            });
   }
 
   // Skips the message only if the target accepts the report of the gap. So a target that refuses
   // everything, for example for a wrong signature, loses nothing.
-  void post_gap(const Message& refused, const Result<ClientAnswer>& refusal, Done done) {
-    Delivery failed = judge(1, refusal);
-    if (!refused.revision || refused.type == Message::Type::kLost) return done(std::move(failed));
+  void post_gap(const Items& items, const Message& refused, const Receipt& refusal, Done done) {
+    if (!refused.revision || refused.type == Message::Type::kLost)
+      return done(delivery_of(refusal, 1));
     cloudevents::Loss loss{Revision(refused.revision.value() - 1), refused.revision,
                            context().ports.clock.wall_ns(),
                            fmt::format("{}/{}", context().ns, context().name), "refused"};
     Item item{loss.until, {}, cloudevents::encode(loss, context().source)};
     Message gap = loss_message(item.text, refused.cluster);
-    std::string skipped = fmt::format("the change of revision {} was skipped: {}",
-                                      loss.until.value(), failed.problem.error().message);
-    client_->post(request_for({std::make_shared<const Item>(std::move(item))}, {&gap, 1}, 0),
-                  [this, skipped, done = std::move(done)](const Result<ClientAnswer>& answer) {
-                    Delivery delivery = judge(1, answer);
-                    if (delivery.problem) delivery.skipped = skipped;
-                    done(std::move(delivery));
-                  });
+    attempt({std::make_shared<const Item>(std::move(item))}, {&gap, 1}, 0,
+            [this, items, refused, done = std::move(done)](const Receipt& receipt) {
+              if (!receipt.is_taken()) return done(delivery_of(receipt, 1));
+              // The target may have refused everything until now, so the message gets a last try.
+              reported_gap_ = refused.revision;
+              post(items, {&refused, 1}, done);
+            });
   }
 
   HttpPost request_for(const Items& items, Messages messages, size_t max_event_bytes) const {
@@ -224,24 +241,10 @@ class HttpTarget : public MessageSink {
         webhook_signature(endpoint_.signing_key, id, now, request->message.body));
   }
 
-  Delivery judge(size_t count, const Result<ClientAnswer>& answer) {
-    if (!answer) return {.taken = 0, .problem = answer.error()};
-    if (answer->status / 100 == 2) return {.taken = count};
-    if (answer->status == kPayloadTooLarge && count > 1) accepted_items_ = count / 2;
-    std::string line = printable(answer->body.substr(0, answer->body.find_first_of("\r\n")));
-    // Servers quote credentials in errors, in any encoding.
-    bool hidden = line.empty() || endpoint_.confidential;
-    Delivery out;
-    out.problem =
-        Error(Code::kUnavailable, fmt::format("{}{}{}{}", phrase::kTargetAnswers, answer->status,
-                                              hidden ? "" : ": ", hidden ? "" : line));
-    if (auto delay = retry_after(*answer)) out.not_before = *delay;
-    return out;
-  }
-
   targets::Target target_;
   Endpoint endpoint_;
-  size_t accepted_items_ = SIZE_MAX;  // lower after the target refused a batch as too large
+  size_t accepted_items_ = SIZE_MAX;      // lower after the target refused a batch as too large
+  std::optional<Revision> reported_gap_;  // of the last refused message whose gap the target has
   std::unique_ptr<HttpClient> client_;
 };
 
@@ -346,9 +349,8 @@ class AlertTarget final : public HttpTarget {
   void refresh_from(size_t first) {
     size_t count = std::min(open_.size() - first, most_items());
     if (count == 0) return end_refresh({});
-    post({}, Messages(open_).subspan(first, count), [this, first, count](const Delivery& delivery) {
-      bool too_many = most_items() < count;
-      if (!delivery.problem && !too_many) return end_refresh(delivery.problem);
+    post({}, Messages(open_).subspan(first, count), [this, first](const Delivery& delivery) {
+      if (!delivery.problem) return end_refresh(delivery.problem);
       refresh_from(first + delivery.taken);
     });
   }
