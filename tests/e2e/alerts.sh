@@ -37,8 +37,25 @@ refuse "Login denied" mail smtp://kubus:wrong@$host --ca-file "$work/ca.pem"
 refuse "--allow-subscription-addresses" mail smtps://$login@localhost
 [[ ! -e $got/mail ]]
 expect "smtp://$host:587 accepted a sample" mail smtp://$login@$host --ca-file "$work/ca.pem"
+touch "$got/no-plain" "$got/defer"
 expect "smtps://$host:465 accepted a sample" mail smtps://$login@$host --ca-file "$work/ca.pem"
 equal 2 grep -c 'to=a@example.org,b@example.org subject=\[default\] Test' "$got/mail"
+
+say "Neither a deferred recipient, a refused one nor refused content keeps an e-mail from the others"
+refuse "refuses recipient number 3 (550)" kubus subscribe nodes --name typo --test --ca-file "$work/ca.pem" \
+  --email "smtp://$login@$host?from=kubus@example.org&to=c@example.org,d@example.org,gone@example.org"
+kubus delete subscription typo >/dev/null
+kubus subscribe configmaps -n shop --name team --ca-file "$work/ca.pem" \
+  --email "smtp://$login@$host?from=kubus@example.org&to=c@example.org,late@example.org" >/dev/null
+for name in first casino second; do echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: $name}}" | kubus apply -n shop -f - >/dev/null; done
+eventually 30 "created configmap/second" grep '^to=c@example.org ' "$got/mail"
+
+say "Only the service's own confirmation is a delivery"
+refuse "web page after a redirect" kubus subscribe problems --name page --webhook http://$host:8000/moved --test
+refuse "no such check" kubus subscribe --name page --heartbeat http://$host:8000/unknown --test
+kubus delete subscription page >/dev/null
+eventually 30 "defers recipient number 2 (450)" kubus get subscription team -n shop -o 'jsonpath={.status.lastError}'
+rm "$got/defer"
 
 say "No credential stays in a Subscription, and each reaches its target"
 echo '{"is": "{{name}} {{type}} {{ending}}"}' >"$work/template"
@@ -55,6 +72,10 @@ equal "" sed -n '/hush\|a%2Fb/p' <(kubus get subscriptions -A -o yaml)
 expect "POST /json/hush key=hush" cat "$got/json"
 expect '"routing_key":"hush"' cat "$got/v2"
 eventually 30 "GET /beat/hush" sed -n 3p "$got/beat"
+
+say "The deferred recipient has caught up meanwhile"
+eventually 30 second sed -n '/^to=late@example.org .*| .*first.*reported.*second/p' "$got/mail"
+equal 1 grep -c '^to=c@example.org.*configmap/first' "$got/mail"
 
 say "A crash, a revert and a deleted namespace are reported as what they are"
 crash web >/dev/null

@@ -26,9 +26,9 @@ struct HttpPost {
   std::string token_file = {};   // "" : none; read for each request: `Authorization: Bearer …`
   bus::Duration timeout = std::chrono::seconds(10);
   // For a Service of the cluster: sends to each ready endpoint. One that accepts is a success.
-  // The same holds for the recipients of an e-mail.
   bool to_all_endpoints = false;
-  bool body_has_credentials = false;  // then no redirect to another server is followed
+  bool body_has_credentials = false;    // then no redirect to another server is followed
+  std::vector<size_t> recipients = {};  // of an e-mail: indexes in MailAccount::to
 };
 
 struct ClientAnswer {

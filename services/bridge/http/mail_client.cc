@@ -4,6 +4,8 @@
 #include <dlfcn.h>
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -12,6 +14,8 @@
 
 #include "bus/ports/lanes.h"
 #include "schemas/lib/base/lifetime.h"
+#include "schemas/lib/base/strings.h"
+#include "services/bridge/http/smtp_transcript.h"
 #include "services/common/net/http/name_lookup.h"
 
 namespace kubus::bridge {
@@ -19,6 +23,10 @@ namespace {
 
 constexpr long kMailConnectSeconds = 10, kMailSeconds = 60;
 constexpr size_t kMaxMailServers = 4;
+// libcurl would try only the strongest mechanism, which may need a Kerberos ticket or a password
+// that the server stores in plain text. The session has TLS, so the simple ones come first.
+constexpr std::array kMechanisms{"PLAIN",         "LOGIN",       "CRAM-MD5", "DIGEST-MD5",
+                                 "SCRAM-SHA-256", "SCRAM-SHA-1", "NTLM"};
 
 // libcurl is loaded at its first use. All components are one program, whose start its many
 // libraries would slow down, and an upgrade installs no packages on a machine.
@@ -62,6 +70,8 @@ struct Mailer {
   Curl curl;
   MailAccount account;
   std::atomic<bool> ended = false;
+  // The last one that worked, because servers ban clients for failed logins. Only jobs use it.
+  std::string mechanism = kMechanisms.front();
 };
 
 std::string host_and_port(const std::string& host, const std::string& port) {
@@ -79,7 +89,14 @@ int aborts_mail(void* mailer, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<Mailer*>(mailer)->ended ? 1 : 0;
 }
 
-void set_account(Mailer& mailer, CURL* easy) {
+int trace_mail(CURL*, curl_infotype type, char* data, size_t size, void* transcript) {
+  if (type == CURLINFO_HEADER_OUT)
+    static_cast<SmtpTranscript*>(transcript)->add_command({data, size});
+  if (type == CURLINFO_HEADER_IN) static_cast<SmtpTranscript*>(transcript)->add_reply({data, size});
+  return 0;
+}
+
+void set_account(Mailer& mailer, const std::string& mechanism, CURL* easy) {
   const auto set = mailer.curl.set;
   MailAccount& account = mailer.account;
   set(easy, CURLOPT_USE_SSL, static_cast<long>(CURLUSESSL_ALL));
@@ -87,6 +104,7 @@ void set_account(Mailer& mailer, CURL* easy) {
   if (!account.username.empty()) {
     set(easy, CURLOPT_USERNAME, account.username.c_str());
     set(easy, CURLOPT_PASSWORD, account.password.c_str());
+    set(easy, CURLOPT_LOGIN_OPTIONS, ("AUTH=" + mechanism).c_str());
   }
   // Unlike OpenSSL, libcurl doesn't read these variables, which the archive's launcher sets.
   if (const char* file = std::getenv("SSL_CERT_FILE")) set(easy, CURLOPT_CAINFO, file);
@@ -97,15 +115,30 @@ void set_account(Mailer& mailer, CURL* easy) {
   set(easy, CURLOPT_CAPATH, nullptr);
 }
 
-// Blocks. Returns kUnavailable if another address may do better. The message has none of the
-// server's words, which could quote credentials.
-Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server) {
+struct MailSession {
+  CURLcode result = CURLE_OK;
+  long last_reply = 0;
+  SmtpTranscript transcript;
+
+  // libcurl reports a mechanism that it lacks as a malformed URL.
+  bool failed_at_login() const {
+    return result == CURLE_LOGIN_DENIED || result == CURLE_AUTH_ERROR ||
+           result == CURLE_URL_MALFORMAT;
+  }
+};
+
+// Blocks.
+MailSession run_session(Mailer& mailer, const HttpPost& mail, const MailServer& server,
+                        const std::string& mechanism) {
   const Curl& curl = mailer.curl;
-  CurlList recipients(mailer.account.to);
+  std::vector<std::string> mailboxes;
+  for (const size_t index : mail.recipients) mailboxes.push_back(mailer.account.to.at(index));
+  CurlList recipients(std::move(mailboxes));
+  MailSession session;
   CurlList pinned({"::" + host_and_port(server.address, server.port)});
   CurlList login({"Proxy-Authorization: " + server.proxy.value_or(http::Proxy()).authorization});
   std::string_view rest = mail.message.body;
-  const std::unique_ptr<CURL, decltype(curl.cleanup)> handle(curl.init(), curl.cleanup);
+  std::unique_ptr<CURL, decltype(curl.cleanup)> handle(curl.init(), curl.cleanup);
   CURL* easy = handle.get();
   // The path is the name in EHLO. Servers refuse one without a dot, as many machines have.
   const std::string& from = mailer.account.from;
@@ -114,7 +147,7 @@ Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server)
                   host_and_port(mail.url.host, mail.url.port), from.substr(from.find('@') + 1));
   const std::string proxy =
       server.proxy ? host_and_port(server.proxy->host, server.proxy->port) : "";
-  set_account(mailer, easy);
+  set_account(mailer, mechanism, easy);
   curl.set(easy, CURLOPT_URL, url.c_str());
   curl.set(easy, CURLOPT_CONNECT_TO, pinned.get());
   curl.set(easy, CURLOPT_PROXY, proxy.c_str());
@@ -122,7 +155,7 @@ Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server)
   curl.set(easy, CURLOPT_HTTPPROXYTUNNEL, 1L);
   curl.set(easy, CURLOPT_PROXYHEADER, login.get());
   curl.set(easy, CURLOPT_MAIL_RCPT, recipients.get());
-  curl.set(easy, CURLOPT_MAIL_RCPT_ALLLOWFAILS, mail.to_all_endpoints ? 1L : 0L);
+  curl.set(easy, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
   curl.set(easy, CURLOPT_UPLOAD, 1L);
   curl.set(easy, CURLOPT_READFUNCTION, read_mail);
   curl.set(easy, CURLOPT_READDATA, &rest);
@@ -132,11 +165,48 @@ Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server)
   curl.set(easy, CURLOPT_NOPROGRESS, 0L);
   curl.set(easy, CURLOPT_XFERINFOFUNCTION, aborts_mail);
   curl.set(easy, CURLOPT_XFERINFODATA, &mailer);
-  const CURLcode result = curl.perform(easy);
-  if (result == CURLE_OK) return {};
-  long answer = 0;
-  curl.info(easy, CURLINFO_RESPONSE_CODE, &answer);
-  std::string why = curl.explain(result);
+  curl.set(easy, CURLOPT_DEBUGFUNCTION, trace_mail);
+  curl.set(easy, CURLOPT_DEBUGDATA, &session.transcript);
+  curl.set(easy, CURLOPT_VERBOSE, 1L);
+  session.result = curl.perform(easy);
+  curl.info(easy, CURLINFO_RESPONSE_CODE, &session.last_reply);
+  handle.reset();  // its QUIT still writes to the transcript
+  return session;
+}
+
+// Blocks. After a failed login, tries the other mechanisms that the server offers.
+MailSession run_with_any_login(Mailer& mailer, const HttpPost& mail, const MailServer& server) {
+  MailSession first = run_session(mailer, mail, server, mailer.mechanism);
+  if (!first.failed_at_login()) return first;
+  for (const char* mechanism : kMechanisms) {
+    if (mechanism == mailer.mechanism || !first.transcript.mechanisms.contains(to_lower(mechanism)))
+      continue;
+    MailSession next = run_session(mailer, mail, server, mechanism);
+    if (next.failed_at_login()) {
+      first.last_reply = std::max(first.last_reply, next.last_reply);
+      continue;
+    }
+    mailer.mechanism = mechanism;
+    return next;
+  }
+  return first;
+}
+
+// Blocks. Returns kUnavailable if another address may do better. The message has none of the
+// server's words, which could quote credentials.
+Result<ClientAnswer> send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server) {
+  const auto [result, answer, transcript] = run_with_any_login(mailer, mail, server);
+  const std::vector<int>& replies = transcript.recipient_replies;
+  const bool accepts_nobody =
+      std::ranges::none_of(replies, [](int reply) { return reply / 100 == 2; });
+  const bool is_judged = result == CURLE_OK || transcript.content_reply >= 400 || accepts_nobody;
+  if (is_judged && replies.size() == mail.recipients.size()) {
+    ClientAnswer out{.status = transcript.content_reply};
+    for (size_t i = 0; i < replies.size(); ++i)
+      out.recipient_replies[mail.recipients[i]] = replies[i];
+    return out;
+  }
+  std::string why = mailer.curl.explain(result);
   if (result == CURLE_USE_SSL_FAILED) why = "the server offers no STARTTLS";
   if (result == CURLE_PEER_FAILED_VERIFICATION)
     why = "the server's certificate isn't trusted or has another name; see --ca-file";
@@ -203,16 +273,14 @@ class MailClient final : public HttpClient {
 
   // Even libcurl's multi interface blocks while it waits for the server to accept an e-mail.
   void send(HttpPost mail, std::vector<MailServer> servers, Done done) {
-    auto sent = std::make_shared<Status>();
+    auto sent = std::make_shared<Result<ClientAnswer>>(ClientAnswer());
     auto job = [sent, mailer = mailer_, mail = std::move(mail), servers = std::move(servers)] {
       for (const MailServer& server : servers) {
         *sent = send_mail(*mailer, mail, server);
         if (*sent || sent->error().code != Code::kUnavailable) return;
       }
     };
-    workers_.run(lane_, job, lifetime_.bind([sent, done = std::move(done)] {
-      *sent ? done(ClientAnswer{.status = 200}) : done(sent->error());
-    }));
+    workers_.run(lane_, job, lifetime_.bind([sent, done = std::move(done)] { done(*sent); }));
   }
 
   boost::asio::io_context& loop_;

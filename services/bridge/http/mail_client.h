@@ -6,8 +6,9 @@
 
 namespace kubus::bridge {
 
-// The body of each request is an entire e-mail, and the answer is 200 if the server has accepted
-// it. `network` must outlive the client. Returns kInvalid if the machine lacks libcurl.
+// The body of each request is an entire e-mail, for those of its `recipients` that the server
+// accepts. A session that fails before the server has judged the recipients is an error. `network`
+// must outlive the client. Returns kInvalid if the machine lacks libcurl.
 Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
                                                      bus::Ports ports, const Network& network,
                                                      MailAccount account, http::Proxies proxies,

@@ -127,8 +127,9 @@ Receipt receipt_of_mail(const ClientAnswer& answer) {
   if (answer.status / 100 == 2) return {};
   if (answer.status == 0 && !answer.recipient_replies.empty()) {
     const int reply = answer.recipient_replies.begin()->second;
-    return {Outcome::kFailed,
-            fmt::format("the mail server accepts no recipient, or needs a login ({})", reply)};
+    const char* what = reply / 100 == 4 ? "defers the recipients"
+                                        : "refuses the sender or the recipients, or needs a login";
+    return {Outcome::kFailed, fmt::format("the mail server {} ({})", what, reply)};
   }
   const bool is_permanent = answer.status / 100 == 5;
   return {is_permanent && answer.status != kLoginRequired ? Outcome::kRefused : Outcome::kFailed,

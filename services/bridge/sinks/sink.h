@@ -29,7 +29,7 @@ struct Delivery {
   size_t taken = 0;  // the first so many are the target's now; more than that may be
   Status problem;    // why not all
   std::optional<bus::Duration> not_before;  // the pause before the next delivery
-  std::string skipped = {};  // why the target got the report of a gap instead of a taken item
+  std::string skipped = {};  // why a taken item has not reached the target, or one recipient
   bool sent = true;  // false: the sink holds or has dropped the taken items, and sent nothing
 };
 

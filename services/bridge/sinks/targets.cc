@@ -14,6 +14,7 @@
 #include "services/bridge/sinks/grouped.h"
 #include "services/bridge/sinks/heartbeat.h"
 #include "services/bridge/sinks/links.h"
+#include "services/bridge/sinks/mail_backlog.h"
 #include "services/bridge/sinks/message_source.h"
 #include "services/bridge/sinks/nats_subjects.h"
 #include "services/bridge/sinks/receipt.h"
@@ -31,6 +32,8 @@ constexpr size_t kMaxChatItems = 4096, kMaxBatchItems = 100;
 constexpr seconds kChatPause{1}, kMaxChatPause{30};
 constexpr int kChatBurst = 5;
 constexpr size_t kChatBacklogBytes = 512 << 10;
+// Greylisting usually takes five minutes, and is no reason for an alarm.
+constexpr std::chrono::minutes kDeferralGrace{10};
 constexpr seconds kAlertRefresh{30}, kAlertRetry{5};
 constexpr size_t kMaxResolvedAlerts = 1000;
 
@@ -138,6 +141,7 @@ class HttpTarget : public MessageSink {
     attempt(items, messages, kMaxCloudEventBytes, std::move(then));
   }
 
+  size_t recipient_count() const { return endpoint_.address.to.size(); }
   // Sends one request, which contains `messages`.
   virtual void transmit(HttpPost request, Messages /*messages*/, HttpClient::Done done) {
     client_->post(std::move(request), std::move(done));
@@ -194,9 +198,6 @@ class HttpTarget : public MessageSink {
                                  .body = body_of(items, messages, max_event_bytes)}};
     // Replicas of Alertmanager don't pass alerts on to each other.
     request.to_all_endpoints = target_.type == Type::kAlertmanager;
-    // A closed mailbox must not silence the others, but a sample is to reveal it.
-    if (target_.type == Type::kEmail)
-      request.to_all_endpoints = messages.front().type != Message::Type::kTest;
     request.body_has_credentials = !endpoint_.address.to.empty();
     request.message.headers.emplace_back("Content-Type", content_type());
     sign(messages, &request);
@@ -272,6 +273,101 @@ class ChatTarget : public HttpTarget {
  private:
   int in_a_row_ = 0;
   bus::Instant quiet_from_;
+};
+
+// An e-mail is delivered once one recipient has it, so that a closed mailbox doesn't silence the
+// others. Deferred recipients get its messages later, each in an e-mail of its own.
+class MailTarget : public ChatTarget {
+ public:
+  using ChatTarget::ChatTarget;
+
+  // A retry is part of a delivery, so the rights are checked before it and the position is saved
+  // after it.
+  void deliver(Items items, Done done) override {
+    ChatTarget::deliver(std::move(items), [this, done = std::move(done)](Delivery delivery) {
+      if (delivery.sent && delivery.skipped.empty()) delivery.skipped = backlog_.trouble(now(), {});
+      retry_one([delivery, done](const Delivery& retry) mutable {
+        delivery.sent = delivery.sent || retry.taken > 0;
+        if (!retry.skipped.empty()) delivery.skipped = retry.skipped;
+        done(std::move(delivery));
+      });
+    });
+  }
+  std::optional<Revision> first_held() const override { return backlog_.first_held(); }
+  std::string trouble() const override { return backlog_.trouble(now(), kDeferralGrace); }
+
+ protected:
+  void send(const Items& items, Messages messages, Done done) override {
+    if (messages.empty()) return done({.sent = false});
+    ChatTarget::send(items, messages, std::move(done));
+  }
+
+ private:
+  struct Retry {
+    size_t recipient;
+    std::optional<int> reply;  // to that recipient
+  };
+
+  bus::Instant now() const { return context().ports.clock.now(); }
+
+  void transmit(HttpPost request, Messages messages, HttpClient::Done done) override {
+    if (messages.front().type == Message::Type::kTest)
+      return transmit_sample(std::move(request), std::move(done));
+    request.recipients = retry_ ? std::vector{retry_->recipient} : backlog_.up_to_date();
+    auto then = [this, sent = std::vector(messages.begin(), messages.end()),
+                 done = std::move(done)](const Result<ClientAnswer>& answer) {
+      if (answer && retry_) {
+        retry_->reply = answer->recipient_replies.at(retry_->recipient);
+      } else if (answer && answer->status / 100 == 2) {
+        backlog_.add(sent, answer->recipient_replies, now());
+        wake_for_retry();
+      }
+      done(answer);
+    };
+    ChatTarget::transmit(std::move(request), messages, std::move(then));
+  }
+
+  // A sample is never repeated, and fails unless each recipient gets it.
+  void transmit_sample(HttpPost request, HttpClient::Done done) {
+    for (size_t i = 0; i < recipient_count(); ++i) request.recipients.push_back(i);
+    auto then = [this, done = std::move(done)](const Result<ClientAnswer>& answer) {
+      if (!answer || answer->status / 100 != 2) return done(answer);
+      std::string failure;
+      for (const auto& [recipient, reply] : answer->recipient_replies) {
+        if (reply / 100 == 2) backlog_.note_accepted(recipient, now());
+        if (failure.empty()) failure = recipient_trouble(recipient, reply);
+      }
+      wake_for_retry();
+      failure.empty() ? done(answer) : done(Error(Code::kUnavailable, failure));
+    };
+    ChatTarget::transmit(std::move(request), {}, std::move(then));
+  }
+
+  void retry_one(Done done) {
+    const auto recipient = backlog_.take_due(now());
+    if (!recipient) return done({});
+    retry_ = Retry{*recipient, {}};
+    post({}, backlog_.oldest(*recipient), [this, done = std::move(done)](const Delivery& delivery) {
+      backlog_.end_retry(retry_->recipient, delivery.taken, retry_->reply, now());
+      retry_.reset();
+      wake_for_retry();
+      done(delivery);
+    });
+  }
+
+  void wake_for_retry() {
+    retry_timer_.reset();
+    const auto due = backlog_.next_due();
+    if (!due) return;
+    retry_timer_ = context().ports.clock.after(std::max(*due - now(), bus::Duration()), [this] {
+      // The alarm about a lost majority has no route, and announces only once.
+      context().wake ? context().wake() : retry_one([](const Delivery&) {});
+    });
+  }
+
+  MailBacklog backlog_{recipient_count()};
+  std::optional<Retry> retry_;  // while one is under way; only a sample can overlap it
+  std::unique_ptr<bus::Timer> retry_timer_;
 };
 
 // Alertmanager keeps alerts in memory and for a limited time, so the open Problems are sent again
@@ -458,6 +554,9 @@ Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
     return Made(std::make_unique<T>(std::move(context), *std::move(parsed), *std::move(endpoint),
                                     *std::move(client)));
   };
+  if (context.groups && type == Type::kEmail)
+    return make(std::type_identity<Grouped<MailTarget>>());
+  if (type == Type::kEmail) return make(std::type_identity<MailTarget>());
   if (context.groups && is_chat(type)) return make(std::type_identity<Grouped<ChatTarget>>());
   if (context.groups) return make(std::type_identity<Grouped<HttpTarget>>());
   if (is_chat(type)) return make(std::type_identity<ChatTarget>());
