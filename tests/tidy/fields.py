@@ -9,6 +9,7 @@ import functools
 import itertools
 import pathlib
 import re
+import shlex
 import sys
 from collections.abc import Iterable, Iterator
 
@@ -74,7 +75,7 @@ def check(files: dict[str, str], formats_text: str) -> Iterator[str]:
     unknown = {read for read in reads if not schemas.have(read) and not QUALIFIED_KEY.fullmatch(read.key)}
     explained = set()
     for title in formats.sections():
-        readers, writers, fields = (formats[title][part].split() for part in ("readers", "writers", "fields"))
+        readers, writers, fields = (shlex.split(formats[title][part]) for part in ("readers", "writers", "fields"))
         prefixes = tuple(readers)
         used = {read.key for read in reads if read.file.startswith(prefixes)}  # a name can stay when a schema gets it too
         for read, reader in itertools.product(unknown, readers):
