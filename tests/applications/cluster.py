@@ -50,9 +50,9 @@ class Cluster:
         if not self.proxy.stdout.readline():
             raise Failure("kubectl proxy doesn't start")
 
-    def start(self, images: list[Image]) -> None:
+    def start(self, images: list[Image], *options: str) -> None:
         # Only claims in a pool have a size that a program can fill.
-        self.kubus("up", "--ingress", "on", "--pool", "12Gi", "--keep-volume-hours", "0")
+        self.kubus("up", "--ingress", "on", "--pool", "12Gi", "--keep-volume-hours", "0", *options)
         if not within(60, lambda: " Ready" in self.kubus("get", "nodes")):
             raise Failure("the node isn't ready")
         self.start_proxy()
@@ -69,11 +69,12 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def running_cluster(images: list[Image]) -> Iterator[Cluster]:
+def running_cluster(images: list[Image], *options: str) -> Iterator[Cluster]:
+    """Passes the options to `kubus up`."""
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         cluster = Cluster(Path(folder))
         try:
-            cluster.start(images)
+            cluster.start(images, *options)
             yield cluster
         finally:
             if cluster.proxy:

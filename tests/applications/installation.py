@@ -70,7 +70,7 @@ class Installation:
         shutil.copytree(application.deployment_files, self.folder)
         cluster.kubus("user", "create", self.user, "--role", "edit", "-n", self.namespace, "--create-namespace", "--kubeconfig", kubeconfig)
         if application.tool == "compose":
-            self.add_certificate(f"{application.name}.test")
+            self.add_certificate(f"{application.name}{application.host_suffix}.test")
 
     def add_certificate(self, host: str) -> None:
         """Without a certificate, the Ingress would always have a Problem, because the cluster reaches no authority."""

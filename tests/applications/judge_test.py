@@ -4,8 +4,11 @@ import json
 import random
 import unittest
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
+from .alerts.faults import latest_outage
+from .alerts.scores import Case, Journal, Post, findings
 from .application import catalog
 from .guarded import scores
 from .installation import readers_of_changed_settings
@@ -15,6 +18,7 @@ from .scoring import rows, verdict_of
 from .settings import Edit, read_files, settings_of
 from .truth import Truth
 from .values import wrong_values
+from .visitor import Visit
 
 MANIFESTS = """\
 kind: ConfigMap
@@ -121,6 +125,35 @@ class GuardedChanges(unittest.TestCase):
         results = [scores.Result("helm", "web", "web-1", "limit", "an edit", True, truth="harmful", **fields) for _, fields in cases]
         self.assertEqual([result.outcome() for result in results], [outcome for outcome, _ in cases])
         self.assertEqual(next(iter(scores.measures(results).values())), "3 of 7")
+
+
+class Alerts(unittest.TestCase):
+    def rows_with(self, case: Case, *posts: tuple[str, float, str]) -> set[str]:
+        """Returns the indented rows that list the case, without their aims."""
+        journal = Journal(Path("/nonexistent"))
+        journal.cases = [case]
+        journal.posts = [Post(target, time, "", text) for targets, time, text in posts for target in targets.split()]
+        return {name.strip().partition(" (")[0] for name, cases in findings(journal).items() if cases and name.startswith(" ")}
+
+    def test_an_incident_needs_a_new_alarm_at_both_targets(self) -> None:
+        case = Case("incident", "mistake", "shop-1", began=100, failed=110, repair_began=260, recovered=270, ended=600)
+        alarm, end = "🔴 Problem: deployment/web in shop-1 (Crashing)", "✅ Resolved: deployment/web in shop-1 (Crashing)"
+        both, other = "ntfy mail", alarm.replace("shop-1", "shop-12")
+        self.assertEqual(self.rows_with(case, (both, 200, f"{other}\n{alarm}"), (both, 280, end)), set())
+        self.assertEqual(self.rows_with(case, (both, 90, alarm), (both, 200, other), (both, 280, end)), {"missed: no alarm"})
+        self.assertEqual(self.rows_with(case, ("ntfy", 200, alarm), (both, 280, end)), {"missed: no alarm", "ntfy and mail differ"})
+        self.assertEqual(self.rows_with(case, (both, 240, alarm), (both, 280, end)), {"missed: late, after over 120 s"})
+        self.assertEqual(self.rows_with(case, (both, 200, alarm), (both, 250, end)), {"wrong last message: an end before the repair"})
+        self.assertEqual(self.rows_with(case, (both, 200, alarm)), {"wrong last message: red 300 s after it"})
+
+    def test_one_target_suffices_for_a_false_alarm(self) -> None:
+        case = Case("command", "compose restart", "shop-1", began=100, ended=150)
+        self.assertIn("with a false alarm", self.rows_with(case, ("mail", 120, "🔴 Problem: service/web in shop-1")))
+
+    def test_three_good_visits_end_an_outage(self) -> None:
+        for results, expected in (("....", []), ("x..x.", [0, 1, 2, 3]), ("x...xx.", [4, 5])):
+            visits = [Visit(index, result.strip("."), "") for index, result in enumerate(results)]
+            self.assertEqual([visit.started for visit in latest_outage(visits)], expected)
 
 
 if __name__ == "__main__":
