@@ -1,4 +1,5 @@
 optimize_less()
+add_subdirectory(alerts)
 add_subdirectory(checkers)
 add_subdirectory(plan)
 add_subdirectory(pools)
