@@ -60,6 +60,7 @@ Identity identity_of(const KubeletOptions& o) {
 NodeOptions node_options_of(const KubeletOptions& o) {
   NodeOptions out = o.node;
   out.moves_volumes = o.move_files != nullptr;
+  out.kubelet_dir = o.state_dir;
   return out;
 }
 
@@ -152,7 +153,13 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
 
 Kubelet::~Kubelet() = default;
 
+MoveProgress Kubelet::move_pods(int64_t seconds) {
+  node_.absences().begin_shutdown();
+  return departure_.advance(seconds);
+}
+
 std::optional<int64_t> Kubelet::pause(int64_t seconds) {
+  node_.absences().begin_shutdown();
   std::optional<int64_t> running = workers_.pause(seconds);
   if (standbys_ && running) standbys_->begin_shutdown(std::chrono::seconds(seconds));
   if (running != 0) return running;
@@ -161,6 +168,7 @@ std::optional<int64_t> Kubelet::pause(int64_t seconds) {
 }
 
 void Kubelet::resume() {
+  node_.absences().cancel_shutdown();
   departure_.cancel();
   if (standbys_) standbys_->cancel_shutdown();
   workers_.resume();

@@ -91,7 +91,7 @@ class Kubelet {
   ~Kubelet();
 
   // The steps of a shutdown; see Departure and PodWorkers. resume() reverts both.
-  MoveProgress move_pods(int64_t seconds) { return departure_.advance(seconds); }
+  MoveProgress move_pods(int64_t seconds);
   std::optional<int64_t> pause(int64_t seconds);
   void resume();
 

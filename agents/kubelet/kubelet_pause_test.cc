@@ -58,6 +58,39 @@ TEST_F(KubeletPauseTest, AnInterruptedPodRunsAgainAfterARestartAndThenFinishes) 
   EXPECT_TRUE(becomes("job", "Succeeded"));
 }
 
+TEST_F(KubeletPauseTest, AShutdownIsNoCrashAndTheNodeRecordsIt) {
+  create("web", R"({"containers":[{"name":"c","image":"web:1"}]})");
+  ASSERT_TRUE(gets_ready("web"));
+  EXPECT_FALSE(nodes::absence_of(node()));
+  ASSERT_TRUE(pauses(30));
+  pass(seconds(2));
+  EXPECT_EQ(container("web").at("state").at_pointer("/terminated/reason"), "Stopped");
+  EXPECT_FALSE(nodes::absence_of(node()).value().to);
+  kubelet_.reset();
+  world_.run_for(seconds(300));
+  start();
+  world_.run_for(seconds(2));
+  const nodes::Absence absence = nodes::absence_of(node()).value();
+  EXPECT_TRUE(absence.is_planned);
+  EXPECT_GE(absence.to.value_or(0) - absence.from, 300);
+}
+
+TEST_F(KubeletPauseTest, OnlyALongAbsenceWithoutAShutdownIsUnplanned) {
+  auto return_after = [&](seconds time) {
+    world_.run_for(seconds(30));
+    kubelet_.reset();
+    world_.run_for(time);
+    start();
+    world_.run_for(seconds(2));
+    return nodes::absence_of(node());
+  };
+  EXPECT_FALSE(return_after(seconds(20)));
+  EXPECT_FALSE(return_after(seconds(100)).value().is_planned);
+  note_shutdown(dir_, host_.ports().clock.wall_seconds());
+  EXPECT_TRUE(return_after(seconds(100)).value().is_planned);
+  EXPECT_FALSE(return_after(seconds(100)).value().is_planned) << "a note counts once";
+}
+
 TEST_F(KubeletPauseTest, APodThatFinishedJustBeforeDoesNotRunAgain) {
   create("job", kOnce);
   ASSERT_TRUE(gets_ready("job"));

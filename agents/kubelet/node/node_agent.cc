@@ -39,6 +39,9 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
               .node = options.name}),
       reconciler_(ports, client, {.name = "node"}, {&nodes_},
                   [this](kit::Pass& pass) { reconcile(pass); }),
+      absences_(ports.clock, client,
+                {options.kubelet_dir, options.machine.boot_id, options.renew_every},
+                [this] { on_absence(); }),
       prepared_(Error(Code::kUnavailable, "the kubelet is starting")) {
   report_ = {.name = options.name,
              .address = options.address,
@@ -58,6 +61,7 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   renew_every_ = options.renew_every;
   cni_conf_dir_ = options.cni_conf_dir;
   nodes_.on_change([this](const kit::Informer::Change& c) {
+    if (c.now) absences_.on_node(c.now);
     if (c.before || c.now)
       reconciler_.add(report_.name, c.event ? c.event->revision() : Revision());
     if (c.before && !c.now) {
@@ -232,6 +236,12 @@ void NodeAgent::reconcile(kit::Pass& pass) {
 
 // ---- signs of life ----
 
+void NodeAgent::on_absence() {
+  report_.absence = absences_.latest();
+  reconciler_.add(report_.name);
+  if (!renewed_) on_lease_timeout();
+}
+
 void NodeAgent::on_heartbeat_timeout() {
   heartbeat_timer_ =
       ports_.clock.after(bus::to_full_second(ports_.clock, bus::kNodeHeartbeatInterval),
@@ -248,6 +258,7 @@ void NodeAgent::on_lease_timeout() {
   lease_timer_ = ports_.clock.after(bus::to_full_second(ports_.clock, kCheckLeaseEvery),
                                     [this] { on_lease_timeout(); });
   bus::Instant now = ports_.clock.now();
+  if (!absences_.has_read_lease()) return;
   if (renewed_ && now - *renewed_ < renew_every_ - kCheckLeaseEvery / 2) return;
   renewed_ = now;
   renew_lease();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "agents/kubelet/cri/runtime.h"
+#include "agents/kubelet/node/absence_log.h"
 #include "agents/kubelet/node/node_object.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
@@ -33,6 +34,7 @@ struct NodeOptions {
   // Returns the port of the node's image server; "" until that has started. Null: it has none.
   std::function<std::string()> images_port = {};
   bool moves_volumes = false;
+  std::string kubelet_dir = {};  // "": it has none
 };
 
 class NodeAgent {
@@ -53,6 +55,7 @@ class NodeAgent {
   void set_measure_calls(const std::string& state);
   void set_port_listeners(const std::string& text);
   void announce(nodes::Shutdown step);
+  AbsenceLog& absences() { return absences_; }
   void renew_lease();
   // Returns each heartbeat, if it is set.
   std::function<Buffer(bool starting)> encode_heartbeat;
@@ -76,6 +79,7 @@ class NodeAgent {
   void on_runtime_timeout();
   void refresh_images();
   void on_runtime_status(Result<RuntimeState> state);
+  void on_absence();
   void on_heartbeat_timeout();
   void on_lease_timeout();
   void on_renewed(const Result<Object>& lease);
@@ -91,6 +95,7 @@ class NodeAgent {
   kit::Informer nodes_;
   kit::Reconciler reconciler_;
   NodeReport report_;
+  AbsenceLog absences_;
   Revision metadata_sent_at_;  // of the Node, if the last write was a patch of its metadata
   Status prepared_;
   RuntimeState state_;

@@ -163,6 +163,7 @@ json::object annotations_of(const NodeReport& r) {
   }
   if (!r.allowed_sysctls.empty()) out[nodes::kAllowedSysctls] = r.allowed_sysctls;
   if (r.port_listeners) out[machine_ports::kListeners] = *r.port_listeners;
+  if (r.absence) out[nodes::kAbsence] = nodes::text_of_absence(*r.absence);
   if (r.stream_endpoint.empty()) return out;
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
   if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;

@@ -11,6 +11,7 @@
 #include "agents/kubelet/node/machine.h"
 #include "agents/kubelet/node/thresholds.h"
 #include "schemas/lib/object.h"
+#include "services/common/kinds/nodes/absence.h"
 #include "services/common/kinds/nodes/shutdown.h"
 
 namespace kubus::kubelet {
@@ -45,6 +46,7 @@ struct NodeReport {
   std::string measure_calls = {};                  // see kept::kCallsAnnotation; "": not known yet
   std::optional<PoolReport> pool = {};             // not set: not known yet
   std::optional<std::string> port_listeners = {};  // see machine_ports::kListeners
+  std::optional<nodes::Absence> absence = {};
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

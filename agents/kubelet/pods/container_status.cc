@@ -85,9 +85,11 @@ std::string image_in(const json::object& state, const DesiredContainer& c,
   return earlier ? noted(*last, kImage) : c.image;
 }
 
-void note_request(const DesiredContainer& c, const ContainerStatus* run, json::value* state) {
+void note_request(const DesiredContainer& c, const ContainerMemory& m, const ContainerStatus* run,
+                  json::value* state) {
   json::value* end = state->as_object().if_contains("terminated");
-  if (end && ends_on_request(c, *run)) end->at("reason") = agents::kStoppedReason;
+  if (end && (ends_on_request(c, *run) || run->id == m.interrupted_run))
+    end->at("reason") = agents::kStoppedReason;
 }
 
 // What the node grants, and what the run has already.
@@ -170,8 +172,8 @@ ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const Ob
       {"restartCount", static_cast<int64_t>(last ? last->attempt : 0)},
       {"image", image},
       {"imageID", last ? last->image_ref : ""}};
-  note_request(c, last, &out.json["state"]);
-  note_request(c, before, &out.json["lastState"]);
+  note_request(c, memory.of(c.name), last, &out.json["state"]);
+  note_request(c, memory.of(c.name), before, &out.json["lastState"]);
   if (last) out.json["containerID"] = full_id(runtime, last->id);
   out.json["started"] = run && run->started;
   add_resources(c, last, memory.of(c.name), &out.json);

@@ -92,6 +92,7 @@ void PodWorkers::repeat_interrupted(Worker& worker, const ObservedPod& observed)
     // The view of the runtime lags: the container may have finished its work before the pause.
     if (run->finished_at > 0 && run->finished_at < worker.interrupted[run->id]) continue;
     worker.memory.containers[c.name].run = {.id = run->id, .again = true};
+    worker.memory.containers[c.name].interrupted_run = run->id;
   }
 }
 

@@ -1,5 +1,6 @@
 #include <csignal>
 #include <cstdio>
+#include <ctime>
 
 #include "agents/machine/interface/commands.h"
 #include "agents/machine/setup/leftovers.h"
@@ -47,6 +48,7 @@ Status run(const Command& call) {
   for (int number : {SIGINT, SIGHUP}) std::signal(number, SIG_IGN);
   pid_t pid = lock_owner(layout.lock());
   if (pid != 0) {
+    note_shutdown(layout.kubelet(), std::time(nullptr));
     if (Status s = stop_supervisor(pid); !s) return s;
   }
   Status services = stop_services(layout);

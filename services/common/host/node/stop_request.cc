@@ -14,7 +14,8 @@ namespace {
 
 constexpr const char* kStopRequestFile = "/stop-request";
 constexpr const char* kStopAnswerFile = "/stop-answer";
-// Both files have one number. A move puts this word before it, which hides it from 0.3.0.
+constexpr const char* kShutdownFile = "/shutdown";
+// Each file has one number. A move puts this word before it, which hides it from 0.3.0.
 constexpr const char* kMoveWord = "move ";
 
 // Overwrites the file in place with a text of fixed size, so it needs no new block.
@@ -92,6 +93,16 @@ void await_stop_request(const std::string& kubelet_dir) {
   if (fd < 0) return;
   ::flock(fd, LOCK_SH);
   ::close(fd);
+}
+
+void note_shutdown(const std::string& kubelet_dir, int64_t unix_seconds) {
+  write_stop_text(kubelet_dir + kShutdownFile, std::to_string(unix_seconds));
+}
+
+std::optional<int64_t> take_shutdown_note(const std::string& kubelet_dir) {
+  const std::optional<int64_t> out = read_stop_number(kubelet_dir + kShutdownFile);
+  ::unlink((kubelet_dir + kShutdownFile).c_str());
+  return out;
 }
 
 void answer_stop_request(const std::string& kubelet_dir, int64_t running_pods) {

@@ -48,6 +48,11 @@ void await_stop_request(const std::string& kubelet_dir);
 std::optional<int64_t> read_stop_request(const std::string& kubelet_dir);
 std::optional<int64_t> read_move_request(const std::string& kubelet_dir);
 
+// Records that the machine stops on purpose, for the next start of its kubelet.
+void note_shutdown(const std::string& kubelet_dir, int64_t unix_seconds);
+// Returns the time of that note, if there is one, and removes it.
+std::optional<int64_t> take_shutdown_note(const std::string& kubelet_dir);
+
 void answer_stop_request(const std::string& kubelet_dir, int64_t running_pods);
 void answer_move_request(const std::string& kubelet_dir, MoveProgress progress);
 
