@@ -12,7 +12,9 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/backups/hooks.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/cron/failed_run.h"
 #include "services/common/kinds/nginx/annotations.h"
+#include "services/common/kinds/nodes/absence.h"
 #include "tests/fuzz/input.h"
 
 namespace {
@@ -54,6 +56,20 @@ void check_hook(std::string_view name, std::string_view value) {
     KUBUS_CHECK(!path.starts_with('/') && ("/" + path + "/").find("/../") == path.npos);
 }
 
+// What can be read of a node's absence or a failed run stays the same when it is written again.
+void check_records(std::string_view value) {
+  using namespace kubus;
+  if (const auto absence = nodes::parse_absence(value)) {
+    const auto again = nodes::parse_absence(nodes::text_of_absence(*absence));
+    KUBUS_CHECK(!again ||
+                (again->from == absence->from && again->is_planned == absence->is_planned));
+  }
+  if (const auto run = cron::FailedRun::parse(value)) {
+    const auto again = cron::FailedRun::parse(run->text());
+    KUBUS_CHECK(!again || (again->time == run->time && again->outcome == run->outcome));
+  }
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -63,6 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     std::string_view name = in.word(), value = in.line();
     given["nginx.ingress.kubernetes.io/" + std::string(name)] = value;
     check_hook(name, value);
+    check_records(value);
   }
   kubus::nginx::Annotations a =
       kubus::nginx::read_annotations({given.begin(), given.end()}, "shop", true);

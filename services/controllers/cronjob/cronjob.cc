@@ -5,6 +5,7 @@
 
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "services/controllers/controller.h"
@@ -20,6 +21,8 @@ namespace {
 
 constexpr bus::Duration kClockCheck = std::chrono::seconds(10);
 constexpr bus::Duration kClockJump = std::chrono::seconds(1);
+// A webhook may be restarting.
+constexpr bus::Duration kMaxRefusal = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -43,6 +46,7 @@ class CronJobs : public Controller {
   kit::Recorder recorder_;
   kit::Reconciler reconciler_;
   std::map<std::string, Result<cron::TimeZone>> zones_;  // that were found
+  std::map<std::string, bus::Instant> refused_since_;    // its Jobs, by the key of the CronJob
   bus::Duration wall_lead_{};                            // of the wall clock over the monotonic one
   std::unique_ptr<bus::Timer> clock_timer_;
 };
@@ -57,6 +61,7 @@ CronJobs::CronJobs(Shared& shared)
                   [this](kit::Pass& pass) { reconcile(pass); }) {
   cron_jobs_.on_change([this](const kit::Informer::Change& c) {
     if (c.now) reconciler_.add(key_of(c.now), revision_of(c));
+    if (!c.now && c.before) refused_since_.erase(key_of(c.before));
   });
   jobs_.on_change([this](const kit::Informer::Change& c) { on_job(c); });
   check_clock();
@@ -95,8 +100,11 @@ void CronJobs::reconcile(kit::Pass& pass) {
   const json::object& value = whole.as_object();
   const auto& zone = zone_named(std::string(text_in(object_in(value, "spec"), "timeZone")));
   auto find_job = [&](const std::string& name) { return jobs_.find(cron_job.ns(), name); };
+  const auto refusal = refused_since_.find(pass.key());
+  const bool was_refused =
+      refusal != refused_since_.end() && ports_.clock.now() - refusal->second >= kMaxRefusal;
   act(pass, cron_job,
-      plan({cron_job, value, zone, index_.owned_by(cron_job.uid()), find_job},
+      plan({cron_job, value, zone, index_.owned_by(cron_job.uid()), find_job, was_refused},
            ports_.clock.wall_seconds()));
 }
 
@@ -110,10 +118,10 @@ void CronJobs::act(kit::Pass& pass, const Object& cron_job, const Plan& plan) {
     recorder_.record(e.warning ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal,
                      cron_job, e.reason, e.message, "", pass.cause());
   }
-  if (!plan.status_patch.empty()) write(pass, cron_job, plan);
-  if (!plan.next_start) return;
-  std::chrono::seconds next(*plan.next_start);
-  pass.again_after(next - bus::Duration(ports_.clock.wall_ns()));
+  if (!plan.status_patch.empty() || plan.failed_run) write(pass, cron_job, plan);
+  for (const std::optional<int64_t>& time : {plan.next_start, plan.overdue_at}) {
+    if (time) pass.again_after(std::chrono::seconds(*time) - bus::Duration(ports_.clock.wall_ns()));
+  }
 }
 
 // The Job and lastScheduleTime change in one transaction, so each start happens once.
@@ -122,17 +130,28 @@ void CronJobs::write(kit::Pass& pass, const Object& cron_job, const Plan& plan) 
   options.subresource = "status";
   options.uid = cron_job.uid();
   options.revision = cron_job.revision();
-  auto request = kit::merge_patch_request(cron_job.key(), plan.status_patch, options);
+  auto request = kit::merge_patch_request(
+      cron_job.key(), plan.status_patch.empty() ? "{}" : plan.status_patch, options);
+  request.atomic = plan.failed_run || plan.start;
+  if (plan.failed_run) {
+    json::object patch;
+    make_object(make_object(patch, "metadata"), "annotations")[cron::kFailedRun] =
+        plan.failed_run->text();
+    auto record = kit::merge_patch_request(cron_job.key(), json::serialize(patch), {});
+    request.operations.push_back(std::move(record.operations.front()));
+  }
   if (!plan.start) return pass.send(std::move(request));
   std::string name(text_in(object_in(*plan.start, "metadata"), "name"));
   auto create = kit::create_request(*jobs_.options().kind, cron_job.ns(), *plan.start, {});
   if (!create) return recorder_.warning(cron_job, "FailedCreate", create.error().message);
+  const size_t creation = request.operations.size();
   request.operations.push_back(std::move(create->operations.front()));
-  request.atomic = true;
-  pass.send(std::move(request), [this, cron_job, name,
+  pass.send(std::move(request), [this, cron_job, name, creation,
                                  cause = pass.cause()](const Result<kit::Answer>& answer) {
     if (!answer) return;
-    Status ok = kit::status_of(answer->outcome(1));
+    Status ok = kit::status_of(answer->outcome(creation));
+    if (ok) refused_since_.erase(key_of(cron_job));
+    if (!ok) refused_since_.try_emplace(key_of(cron_job), ports_.clock.now());
     if (ok) return recorder_.normal(cron_job, "SuccessfulCreate", "Created job " + name, "", cause);
     recorder_.warning(cron_job, "FailedCreate", "Error creating job: " + ok.error().message, "",
                       cause);

@@ -45,6 +45,51 @@ TEST(CronJobs, ListWhatRuns) {
             w.all("jobs")[0].uid());
 }
 
+std::string failed_run(const JobWorld& w) {
+  const std::string_view text =
+      w.all("cronjobs").at(0).annotation("kubus.io/failed-run").value_or("");
+  return std::string(text.substr(0, text.find(' ')));
+}
+
+TEST(CronJobs, RecordAFailureAlthoughNoJobIsKept) {
+  JobWorld w;
+  w.put("cronjobs", R"({"metadata":{"name":"c"},"spec":{"schedule":"* * * * *",
+      "successfulJobsHistoryLimit":0,"jobTemplate":{"spec":{"backoffLimit":0,
+      "ttlSecondsAfterFinished":0,)" +
+                        std::string(JobWorld::kTemplate) + "}}}}");
+  w.run(minutes(5));
+  EXPECT_EQ(failed_run(w), "");
+  w.end_of = [](const Object&) { return "Failed"; };
+  w.run(minutes(2));
+  EXPECT_EQ(failed_run(w), "Failed");
+}
+
+TEST(CronJobs, RecordARunThatHangs) {
+  for (auto [policy, outcome] : {std::pair("Allow", "Overdue"), std::pair("Forbid", "Overdue"),
+                                 std::pair("Replace", "Deleted")}) {
+    JobWorld w;
+    w.end_of = [](const Object&) { return ""; };
+    cron_job(w, R"("schedule":"*/10 * * * *","concurrencyPolicy":")" + std::string(policy) + "\"");
+    w.c.world.run_until([&] { return jobs_created(w) == 1; }, minutes(11));
+    w.run(minutes(policy == std::string_view("Replace") ? 9 : 19));
+    EXPECT_EQ(failed_run(w), "") << policy;
+    w.run(minutes(2));
+    EXPECT_EQ(failed_run(w), outcome) << policy;
+  }
+}
+
+TEST(CronJobs, RecordAStartThatWasMissed) {
+  JobWorld w;
+  cron_job(w, R"("schedule":"*/10 * * * *","startingDeadlineSeconds":30)");
+  w.c.world.run_until([&] { return jobs_created(w) == 1; }, minutes(11));
+  w.run(minutes(1));
+  w.crash();
+  w.run(minutes(12));
+  w.start();
+  w.run(seconds(20));
+  EXPECT_EQ(failed_run(w), "Missed");
+}
+
 TEST(CronJobs, NoticeThatTheClockJumped) {
   JobWorld w;
   cron_job(w, R"("schedule":"0 0 1 1 *")");

@@ -5,9 +5,11 @@
 #include <cstdio>
 #include <set>
 
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/cron/schedule.h"
+#include "services/controllers/cronjob/outcomes.h"
 #include "services/controllers/job/verdict.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/values.h"
@@ -16,6 +18,7 @@ namespace kubus::controllers::cronjob {
 namespace {
 
 namespace json = boost::json;
+using Outcome = cron::FailedRun::Outcome;
 
 constexpr std::string_view kScheduledAt = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 constexpr int64_t kSuccessfulKept = 3, kFailedKept = 1;  // if the limits are not set
@@ -67,8 +70,8 @@ class CronPlanner {
   }
 
   Plan run() {
-    report_active();
     report_success();
+    report_active();
     if (!o_.cron_job.terminating()) {
       keep_history(true, int_in(spec_, "successfulJobsHistoryLimit").value_or(kSuccessfulKept));
       keep_history(false, int_in(spec_, "failedJobsHistoryLimit").value_or(kFailedKept));
@@ -88,6 +91,22 @@ class CronPlanner {
 
   void tell(bool warning, std::string reason, std::string message) {
     plan_.events.push_back({warning, std::move(reason), std::move(message)});
+  }
+
+  // Returns false if a later failure or success is recorded already.
+  bool note_failure(Outcome outcome, int64_t time) {
+    auto known = plan_.failed_run;
+    if (!known)
+      known = cron::FailedRun::parse(o_.cron_job.annotation(cron::kFailedRun).value_or(""));
+    if (known && known->time >= time && !is_ahead(known->time)) return false;
+    if (last_success() > time) return false;
+    plan_.failed_run = {outcome, time};
+    return true;
+  }
+
+  int64_t last_success() const {
+    const json::object& status = changes_.contains("lastSuccessfulTime") ? changes_ : status_;
+    return parse_time_text(text_in(status, "lastSuccessfulTime")).value_or(0);
   }
 
   void report_active() {
@@ -114,7 +133,11 @@ class CronPlanner {
   void report_end(std::string_view uid, const std::string& name) {
     auto found =
         std::find_if(runs_.begin(), runs_.end(), [&](const Run& r) { return r.job.uid() == uid; });
-    if (found == runs_.end()) return tell(false, "MissingJob", "Active job went missing: " + name);
+    if (found == runs_.end()) {
+      note_failure(Outcome::kDeleted, now_);
+      return tell(false, "MissingJob", "Active job went missing: " + name);
+    }
+    if (!found->succeeded) note_failure(Outcome::kFailed, now_);
     tell(false, "SawCompletedJob",
          "Saw completed job: " + name +
              ", condition: " + (found->succeeded ? "Complete" : "Failed"));
@@ -136,7 +159,10 @@ class CronPlanner {
       if (r.finished && r.succeeded == succeeded && !r.job.terminating()) finished.push_back(r.job);
     }
     int64_t surplus = std::ssize(finished) - limit;
-    for (int64_t i = 0; i < surplus; ++i) plan_.remove.push_back(finished[static_cast<size_t>(i)]);
+    for (int64_t i = 0; i < surplus; ++i) {
+      const Object& job = finished[static_cast<size_t>(i)];
+      if (!awaits_outcome(o_.cron_job, job)) plan_.remove.push_back(job);
+    }
   }
 
   // ---- the schedule ----
@@ -148,10 +174,44 @@ class CronPlanner {
     return is_ahead(time) ? now_ - kMinute : time;
   }
 
+  // A run that only overlaps the next start is usual, and so is one like those that have succeeded.
+  int64_t overdue_time(const Run& run, const cron::Schedule& schedule) const {
+    constexpr int64_t kHour = 3600;
+    const int64_t next = schedule.next(run.started, *o_.zone).value_or(INT32_MAX);
+    int64_t out = std::min(schedule.next(next, *o_.zone).value_or(INT32_MAX), next + kHour);
+    if (last_success() > run.started) out = std::max(out, run.started + kHour);
+    for (const Run& other : runs_) {
+      if (other.completed)
+        out = std::max(out, run.started + 2 * (*other.completed - other.started));
+    }
+    return out;
+  }
+
+  // A run with a deadline of its own fails by that.
+  void watch_active_runs(const cron::Schedule& schedule) {
+    if (object_in(object_in(spec_, "jobTemplate"), "spec").contains("activeDeadlineSeconds"))
+      return;
+    for (const Run& run : runs_) {
+      if (run.finished || !run.scheduled || text_in(spec_, "concurrencyPolicy") == "Replace")
+        continue;
+      const int64_t time = overdue_time(run, schedule);
+      if (time <= now_) note_failure(Outcome::kOverdue, time);
+      if (time > now_) plan_.overdue_at = std::min(time, plan_.overdue_at.value_or(time));
+    }
+  }
+
+  // Whether the CronJob was written after that time, as when it was suspended until then.
+  bool was_edited_after(int64_t time) const {
+    return std::ranges::any_of(Elements(o_.cron_job.meta().managed_fields()), [&](const auto* e) {
+      return text_of(e->subresource()).empty() && e->time().value_or(0) >= time;
+    });
+  }
+
   void follow_schedule() {
     if (!o_.zone) return tell(true, "UnknownTimeZone", o_.zone.error().message);
     auto schedule = cron::Schedule::parse(text_in(spec_, "schedule"));
     if (!schedule) return tell(true, "UnparseableSchedule", schedule.error().message);
+    watch_active_runs(*schedule);
     int64_t last = parse_time_text(text_in(status_, "lastScheduleTime"))
                        .value_or(o_.cron_job.meta().creation_timestamp().value_or(now_));
     last = unless_ahead(last);
@@ -163,20 +223,27 @@ class CronPlanner {
     if (auto deadline = int_in(spec_, "startingDeadlineSeconds")) {
       // Only starts after this time are within the deadline.
       int64_t after = std::max(last, now_ - *deadline - 1);
-      if (auto dropped = schedule->missed(last, after, *o_.zone).latest)
-        tell(true, "MissSchedule",
-             "Missed the start at " + local_time_text(*dropped, *o_.zone) +
-                 ": startingDeadlineSeconds has passed");
+      if (auto dropped = schedule->missed(last, after, *o_.zone).latest) report_missed(*dropped);
       if (*missed.latest <= after) return;
       missed.count = schedule->missed(after, now_, *o_.zone).count;
     }
     if (!may_start(*missed.latest)) return;
+    if (o_.was_refused && note_failure(Outcome::kRefused, *missed.latest)) return;
     if (missed.count > cron::Schedule::kCounted)
       tell(true, "TooManyMissedTimes",
            "More than " + std::to_string(cron::Schedule::kCounted) +
                " starts were missed; only the latest is made up for. Set or decrease "
                "startingDeadlineSeconds, or check the clocks");
     plan_.start = job_for(*missed.latest);
+  }
+
+  // A start that the policy Forbid has prevented is judged by the run that is still active.
+  void report_missed(int64_t time) {
+    tell(true, "MissSchedule",
+         "Missed the start at " + local_time_text(time, *o_.zone) +
+             ": startingDeadlineSeconds has passed");
+    if (std::ranges::all_of(runs_, &Run::finished) && !was_edited_after(time))
+      note_failure(Outcome::kMissed, time);
   }
 
   std::string name_for(int64_t time) const {

@@ -8,6 +8,7 @@
 #include "schemas/lib/patch/fieldset.h"
 #include "services/controllers/batched_creates.h"
 #include "services/controllers/controller.h"
+#include "services/controllers/cronjob/outcomes.h"
 #include "services/controllers/job/job_pods.h"
 #include "services/controllers/job/plan.h"
 #include "services/controllers/job/verdict.h"
@@ -79,6 +80,7 @@ class Jobs : public Controller {
 
   bus::Ports ports_;
   kit::Informer& jobs_;
+  kit::Informer& cron_jobs_;
   kit::Informer& pods_;
   ObjectIndex& index_;  // of Pods
   kit::Recorder recorder_;
@@ -90,11 +92,12 @@ class Jobs : public Controller {
 Jobs::Jobs(Shared& shared)
     : ports_(shared.ports),
       jobs_(shared.informers.of("batch", "jobs")),
+      cron_jobs_(shared.informers.of("batch", "cronjobs")),
       pods_(shared.informers.of("", "pods")),
       index_(shared.informers.index("", "pods")),
       recorder_(shared.ports, shared.client, {.component = "job-controller"}),
       pod_control_(shared, recorder_, [this](const std::string& key) { reconciler_.add(key); }),
-      reconciler_(shared.ports, shared.client, {.name = "job"}, {&jobs_, &pods_},
+      reconciler_(shared.ports, shared.client, {.name = "job"}, {&jobs_, &cron_jobs_, &pods_},
                   [this](kit::Pass& pass) { reconcile(pass); }),
       orphans_(shared.ports, shared.client, {.name = "job-orphans", .at_once = kMaxOrphans},
                {&jobs_, &pods_}, [this](kit::Pass& pass) { reconcile_orphan(pass); }),
@@ -170,6 +173,9 @@ void Jobs::reconcile(kit::Pass& pass) {
 
 void Jobs::act(kit::Pass& pass, const Object& job, const Plan& plan) {
   if (plan.expired) {
+    const std::string owner = controller_key(job, *cron_jobs_.options().kind);
+    if (!owner.empty() && cronjob::awaits_outcome(find(cron_jobs_, owner), job))
+      return pass.again_after(std::chrono::seconds(1));
     kit::WriteOptions options;
     options.uid = job.uid();
     options.revision = job.revision();
