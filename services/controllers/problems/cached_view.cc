@@ -8,6 +8,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/machine_ports/owners.h"
+#include "services/common/kinds/subscriptions/problems.h"
+#include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {
@@ -234,7 +236,7 @@ void CachedView::on_pod(const std::string& key, const Object& pod, Revision revi
     count(owner, *state, state == &after.state);
     if (!owner.empty() && !same) notify(owner, revision);
     // A Pod that outlasts its owner is a subject itself.
-    if (state->reason && (owner.empty() || state->pod.terminating()))
+    if ((state->reason || state->crashed_at != 0) && (owner.empty() || state->pod.terminating()))
       on_dirty_(state->pod.key(), revision);
   }
 }
@@ -320,6 +322,31 @@ std::optional<int64_t> CachedView::failing_calls(const Object& workload) {
 
 diagnosis::View::Objects CachedView::nodes_with_port_conflicts() {
   return members(kPortConflictsTopic);
+}
+
+std::optional<int64_t> CachedView::dead_sender(const Object& subscription) {
+  constexpr int64_t kMaxSilence = 60;
+  constexpr const char* kTopic = "sender";
+  bus::Clock& clock = shared_.ports.clock;
+  auto silence = [this, &clock] { return (clock.now() - sender_heard_) / std::chrono::seconds(1); };
+  if (!sender_lease_) {
+    sender_heard_ = clock.now();
+    sender_lease_ = std::make_unique<kit::Informer>(
+        shared_.ports, shared_.client,
+        kit::InformerOptions{
+            .kind = &schema::builtin_kind("coordination.k8s.io", "leases"),
+            .ns = "kube-system",
+            .field_selector = fmt::format("metadata.name={}", subscriptions::kSenderLease)});
+    sender_lease_->on_change([this, &clock, silence](const kit::Informer::Change& c) {
+      if (silence() >= kMaxSilence) notify(kTopic, revision_of(c));
+      sender_heard_ = clock.now();
+    });
+    sender_lease_->start();
+  }
+  subscribe(kTopic);
+  // The sender runs only while there are Subscriptions.
+  const int64_t since = std::max(moment_.now - silence(), diagnosis::creation_of(subscription));
+  return moment_.reached(since + kMaxSilence) ? std::optional(since) : std::nullopt;
 }
 
 // With the indexes, the diagnosis of one subject needs no list.

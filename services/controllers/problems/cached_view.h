@@ -49,6 +49,7 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   std::optional<diagnosis::BadRequests> bad_requests(const Object& route) override;
   std::optional<int64_t> failing_calls(const Object& workload) override;
   Objects nodes_with_port_conflicts() override;
+  std::optional<int64_t> dead_sender(const Object& subscription) override;
   RequestAlarms& alarms() { return alarms_; }
   CallAlarms& call_alarms() { return call_alarms_; }
 
@@ -85,6 +86,10 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   std::map<uint16_t, std::unique_ptr<kit::Informer>> parts_;
   // Starts with its first use: most Events are of no interest, and there are many.
   std::unique_ptr<kit::Informer> warnings_;
+
+  // Starts with the first Subscription. Renewals are timed here, because wall clocks can be set.
+  std::unique_ptr<kit::Informer> sender_lease_;
+  bus::Instant sender_heard_;
 
   // A topic names something that can be read: an object, the objects with a label, or a group.
   std::unordered_map<std::string, std::map<std::string, Object>> groups_;  // by topic and name

@@ -30,6 +30,8 @@ class CallDetector {
   // Replaces the alarm, as with that of another process.
   void set_alarm(const std::optional<CallAlarm>& alarm, int64_t now);
   const std::optional<CallAlarm>& alarm() const { return alarm_; }
+  // Returns the time of the latest failed call of the alarm; 0 without one.
+  int64_t last_bad() const { return alarm_ ? links_.at(alarm_->failing).last_bad : 0; }
   bool has_recovered() const { return recovered_; }  // good calls have ended the last alarm
 
  private:

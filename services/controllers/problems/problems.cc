@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/base/backoff.h"
@@ -17,6 +18,7 @@
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/common/kinds/subscriptions/problems.h"
 #include "services/controllers/problems/cached_view.h"
+#include "services/controllers/problems/commands.h"
 #include "services/controllers/problems/ending.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/checks.h"
@@ -29,6 +31,7 @@ namespace json = boost::json;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 using subscriptions::Ending;
+using subscriptions::Lull;
 
 // Changes within this time are seen in one pass.
 constexpr bus::Duration kGatherTime = milliseconds(200);
@@ -122,6 +125,16 @@ bool is_critical(const Object& subject, const diagnosis::Finding& finding) {
   return spec.is_object() && subscriptions::reports_cluster_problems(spec.get_object());
 }
 
+bool is_of_restart(const Object& problem) {
+  return problem.field("spec.reason") == name_of(diagnosis::Reason::kRestarted);
+}
+
+// For a new Problem, or for a merge patch.
+void set_lull(Lull lull, json::object* problem) {
+  make_object(make_object(*problem, "metadata"), "annotations")[subscriptions::kLullAnnotation] =
+      lull == Lull::kNone ? json::value() : json::value(name_of(lull));
+}
+
 }  // namespace
 
 class Problems : public Controller {
@@ -143,6 +156,7 @@ class Problems : public Controller {
     std::optional<int64_t> generation;  // of the subject when its Problem opened
     bool inherited = false;             // from an earlier leader
     bus::Duration pause = kFirstPause;
+    int64_t expected_until = 0;  // a command's traces can vanish before its consequences do
   };
 
   void mark(const ObjectKey& key, Revision revision) {
@@ -157,8 +171,13 @@ class Problems : public Controller {
            pace.generation != subject.generation();
   }
   void reconcile(kit::Pass& pass);
+  std::optional<diagnosis::Finding> finding_for(const Object& subject, const Object& problem);
+  void open(kit::Pass& pass, const Object& subject, const diagnosis::Finding& finding);
+  void follow(kit::Pass& pass, const Object& problem, const Object& subject,
+              const diagnosis::Finding& finding);
+  Lull lull_for(kit::Pass& pass, const Object& subject, const diagnosis::Finding& finding);
+  void note_end(const Object& problem);
   bool is_still_there(const Object& problem, const Object& subject);
-  void update(kit::Pass& pass, const Object& problem, json::object wanted);
   json::object problem_of(const Object& subject, const diagnosis::Finding& finding);
   void resolve(kit::Pass& pass, const Object& problem, const Object& subject);
   std::optional<Ending> ending_for(const Object& problem, const Object& subject);
@@ -169,8 +188,10 @@ class Problems : public Controller {
   kit::Informer& cluster_problems_;
   kit::Informer& namespaces_;
   CachedView view_;
+  Commands commands_;
   kit::Reconciler reconciler_;
-  std::map<std::string, Pace> paces_;          // by the reconciler's key
+  std::map<std::string, Pace> paces_;               // by the reconciler's key
+  std::deque<std::pair<ObjectKey, int64_t>> ends_;  // of the latest Problems, newest first
   bus::Instant began_to_lead_ = clock_.now();  // monotonic, because the wall clock can be set back
 };
 
@@ -181,6 +202,7 @@ Problems::Problems(Shared& shared)
       cluster_problems_(shared.informers.of("kubus.io", "clusterproblems")),
       namespaces_(shared.informers.of("", "namespaces")),
       view_(shared, [this](const ObjectKey& key, Revision revision) { mark(key, revision); }),
+      commands_(shared),
       reconciler_(shared.ports, shared.client, {.name = "problems"}, view_.informers(),
                   [this](kit::Pass& pass) { reconcile(pass); }) {
   shared.informers.follow_custom(reconciler_, [this](const kit::Informer::Change& c) {
@@ -190,6 +212,7 @@ Problems::Problems(Shared& shared)
   });
   for (kit::Informer* informer : {&problems_, &cluster_problems_}) {
     informer->on_change([this](const kit::Informer::Change& c) {
+      if (c.before && !c.now) note_end(c.before);
       if (c.before) mark(subject_of(c.before, kinds_), revision_of(c));
       if (c.now) mark(subject_of(c.now, kinds_), revision_of(c));
     });
@@ -209,7 +232,9 @@ void Problems::reconcile(kit::Pass& pass) {
   // A terminating namespace accepts no new objects. If it is stuck, that is the problem.
   Object ns = namespaces_.find("", key.ns);
   bool exists = subject && !(ns && ns.terminating());
-  auto finding = exists ? diagnosis::diagnose_for_list(view_, subject) : std::nullopt;
+  ObjectKey place = diagnosis::problem_key(key);
+  Object problem = stored(place);
+  auto finding = exists ? finding_for(subject, problem) : std::nullopt;
   if (!view_.complete()) return pass.again_after(kGatherTime);
   // The cluster may have been down for most of the wait, and then the status is out of date.
   int64_t leading_since =
@@ -218,12 +243,10 @@ void Problems::reconcile(kit::Pass& pass) {
                !view_.moment().reached(leading_since + kCatchUpSeconds);
   if (auto next = view_.moment().next) pass.again_after(time_until(clock_, *next));
 
-  ObjectKey place = diagnosis::problem_key(key);
-  Object problem = stored(place);
   if (!problem || problem.terminating()) {
     paces_.erase(pass.key());
     if (problem || !finding || early) return;
-    return pass.create(*place.kind, place.ns, problem_of(subject, *finding));
+    return open(pass, subject, *finding);
   }
   // Names and groups have dots, so two subjects can have one name for their Problem.
   if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
@@ -234,11 +257,59 @@ void Problems::reconcile(kit::Pass& pass) {
   if (!finding && is_still_there(problem, subject))
     return void(paces_[pass.key()].resolved.reset());
   if (!finding) return resolve(pass, problem, subject);
-  if (is_another_fault(paces_[pass.key()], subject))
+  // The labels of an alert follow from how its Problem opened, so a crash loop gets its own.
+  const bool outgrows_restart =
+      is_of_restart(problem) && finding->reason != diagnosis::Reason::kRestarted;
+  if (outgrows_restart || is_another_fault(paces_[pass.key()], subject))
     return end_problem(pass, problem, Ending::kUnconfirmed);
   paces_[pass.key()].resolved.reset();
-  if (!early && !means_the_same(problem, subject, *finding, kinds_))
-    update(pass, problem, problem_of(subject, *finding));
+  if (!early) follow(pass, problem, subject, *finding);
+}
+
+// A restart that another Problem has covered gets none of its own.
+std::optional<diagnosis::Finding> Problems::finding_for(const Object& subject,
+                                                        const Object& problem) {
+  auto out = diagnosis::diagnose_for_list(view_, subject);
+  if (out || (problem && !is_of_restart(problem))) return out;
+  out = diagnosis::diagnose_restart(view_, subject);
+  if (!out || problem) return out;
+  const auto end = std::ranges::find(ends_, diagnosis::problem_key(subject.key()),
+                                     &std::pair<ObjectKey, int64_t>::first);
+  return end != ends_.end() && end->second > out->start ? std::nullopt : out;
+}
+
+void Problems::note_end(const Object& problem) {
+  constexpr size_t kMaxEnds = 1000;
+  ends_.emplace_front(problem.key(), clock_.wall_seconds());
+  if (ends_.size() > kMaxEnds) ends_.pop_back();
+}
+
+void Problems::open(kit::Pass& pass, const Object& subject, const diagnosis::Finding& finding) {
+  json::object problem = problem_of(subject, finding);
+  if (const Lull lull = lull_for(pass, subject, finding); lull != Lull::kNone)
+    set_lull(lull, &problem);
+  const ObjectKey place = diagnosis::problem_key(finding.subject);
+  pass.create(*place.kind, place.ns, problem);
+}
+
+Lull Problems::lull_for(kit::Pass& pass, const Object& subject, const diagnosis::Finding& finding) {
+  constexpr int64_t kCheckSeconds = 5;
+  const bool is_loop = finding.reason != diagnosis::Reason::kRestarted;
+  if (finding.is_recovering && (is_loop || !subject.kind().namespaced)) return Lull::kRecovering;
+  const int64_t now = clock_.wall_seconds();
+  int64_t& until = paces_[pass.key()].expected_until;
+  until =
+      std::max(until, commands_.explain(view_, subject, finding, is_critical(subject, finding)));
+  // Without further traffic, these findings outlast their fault.
+  int64_t last_shown = now;
+  if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
+    last_shown = view_.alarms().last_bad(subject);
+  if (finding.reason == diagnosis::Reason::kCallsFailing)
+    last_shown = view_.call_alarms().of(subject).last_bad();
+  const bool is_over = now >= until && last_shown + kCheckSeconds >= until;
+  if (is_over) return finding.is_recovering ? Lull::kRecovering : Lull::kNone;
+  pass.again_after(time_until(clock_, now < until ? until : now + kCheckSeconds));
+  return Lull::kExpected;
 }
 
 json::object Problems::problem_of(const Object& subject, const diagnosis::Finding& finding) {
@@ -261,14 +332,23 @@ bool Problems::is_still_there(const Object& problem, const Object& subject) {
   return finding && means_the_same(problem, subject, *finding, kinds_);
 }
 
-void Problems::update(kit::Pass& pass, const Object& problem, json::object wanted) {
+// A Problem that has caused an alarm never becomes expected. A change of the lull is urgent.
+void Problems::follow(kit::Pass& pass, const Object& problem, const Object& subject,
+                      const diagnosis::Finding& finding) {
+  const Lull before = subscriptions::lull_of(problem);
+  const Lull lull = before == Lull::kNone && !finding.is_recovering ? Lull::kNone
+                    : before == Lull::kNone                         ? Lull::kRecovering
+                                            : lull_for(pass, subject, finding);
+  if (lull == before && means_the_same(problem, subject, finding, kinds_)) return;
   Pace& pace = paces_[pass.key()];
-  if (pace.written) {
+  if (pace.written && lull == before) {
     bus::Duration passed = clock_.now() - *pace.written;
     if (passed < pace.pause) return pass.again_after(pace.pause - passed);
     pace.pause = passed > 2 * kMaxPause ? kFirstPause : backoff_delay(pace.pause, kMaxPause, 1);
   }
   pace.written = clock_.now();
+  json::object wanted = problem_of(subject, finding);
+  set_lull(lull, &wanted);
   pass.merge_patch(problem.key(), json::serialize(wanted), "", problem.uid());
 }
 
@@ -314,8 +394,13 @@ void Problems::resolve(kit::Pass& pass, const Object& problem, const Object& sub
   if (restarts && pace.inherited && *pace.resolved < began_to_lead_ + kLingerAfterBoot)
     linger = kLingerAfterBoot;
   bus::Duration left = linger - (clock_.now() - *pace.proven);
-  if (left > bus::Duration(0)) return pass.again_after(left);
-  end_problem(pass, problem, *ending);
+  if (left <= bus::Duration(0)) return end_problem(pass, problem, *ending);
+  pass.again_after(left);
+  if (!restarts || *ending != Ending::kRecovered || subscriptions::lull_of(problem) != Lull::kNone)
+    return;
+  json::object patch;
+  set_lull(Lull::kRecovering, &patch);
+  pass.merge_patch(problem.key(), json::serialize(patch), "", problem.uid());
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

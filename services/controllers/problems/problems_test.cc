@@ -4,6 +4,7 @@
 #include "bus/request_subjects.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/nodes/absence.h"
 #include "services/controllers/problems/cached_view.h"
 #include "services/controllers/testing/process.h"
 #include "services/history/diagnosis/checks.h"
@@ -53,9 +54,26 @@ class ProblemsTest : public ::testing::Test, public diagnosis::testing::States {
           bus::request_figures(subjects, "d", "ingresses", "shop", "n"), as_bytes(encode(figures)));
     return after(0);
   }
+  std::string lull_after(int seconds) {
+    pass(seconds);
+    const Object problem = c.store.find(key("problems", "statefulset.db"));
+    return problem ? std::string(problem.annotation("kubus.io/lull").value_or("")) : "no Problem";
+  }
+  // Continues a container's status.
+  std::string last_run(int restarts, int seconds, int code) {
+    return fmt::format(R"(,"restartCount":{},"lastState":{{"terminated":)"
+                       R"({{"exitCode":{},"startedAt":{},"finishedAt":{}}}}})",
+                       restarts, code, ago(seconds), ago(0));
+  }
+  void renew_sender() {
+    c.store.put(schema::builtin_kind("coordination.k8s.io", "leases"), "kube-system",
+                boost::json::object{{"metadata", {{"name", "kubus-subscriptions"}}},
+                                    {"spec", {{"leaseTransitions", ++renewals_}}}});
+  }
   size_t writes() const { return c.store.writes().size(); }
 
   std::optional<testing::Process> process_;
+  int renewals_ = 0;
 };
 
 TEST_F(ProblemsTest, WritesOnceForALoopOfCrashes) {
@@ -76,7 +94,51 @@ TEST_F(ProblemsTest, WritesOnceForALoopOfCrashes) {
   EXPECT_EQ(writes(), 1U);
   EXPECT_EQ(after(30), "") << "the last run lasts";
   pass(600);
-  EXPECT_EQ(writes(), 2U);
+  EXPECT_EQ(writes(), 3U) << "the lull, and the end";
+}
+
+TEST_F(ProblemsTest, ALoopOfLongRunsIsRecoveringWhileItsPodServes) {
+  Object db = workload("statefulsets", "db", 1);
+  pass(700);
+  pod("db-0", part_of(db), false, crashing(3));
+  EXPECT_EQ(lull_after(1), "");
+  pod("db-0", part_of(db), true, running() + last_run(4, 200, 1));
+  EXPECT_EQ(lull_after(8), "");
+  EXPECT_EQ(lull_after(4), "recovering");
+  EXPECT_EQ(lull_after(300), "recovering");
+  pod("db-0", part_of(db), false, crashing(4));
+  EXPECT_EQ(lull_after(1), "");
+}
+
+TEST_F(ProblemsTest, ASingleCrashHasAProblemOfItsOwn) {
+  Object db = workload("statefulsets", "db", 1);
+  pass(700);
+  pod("db-0", part_of(db), true, running() + last_run(1, 700, 0));
+  EXPECT_EQ(after(20), "") << "it has ended with 0";
+  pod("db-0", part_of(db), true, running() + last_run(2, 700, 1));
+  EXPECT_EQ(after(12), "statefulset.db Restarted: A Pod has crashed;");
+  EXPECT_EQ(lull_after(0), "recovering");
+  pod("db-0", part_of(db), false, crashing(3));
+  EXPECT_EQ(after(2), "statefulset.db Crashing: Pods crash. None serves;");
+  EXPECT_EQ(c.store.writes().back().operations.back()->verb, wire::Verb::Create);
+}
+
+TEST_F(ProblemsTest, ReportsAnAbsenceThatNoControllerHasSeen) {
+  auto come_back = [&](bool is_planned) {
+    const int64_t now = c.host("test").ports().clock.wall_seconds();
+    put("nodes", "a", R"("status":{)" + condition("Ready", "True") + "}",
+        fmt::format(R"("annotations":{{"kubus.io/absence":"{}"}},)",
+                    nodes::text_of_absence({is_planned, now - 300, now})));
+  };
+  come_back(true);
+  EXPECT_EQ(after(100), "");
+  come_back(false);
+  EXPECT_EQ(after(1), "node.a Restarted: The machine was away without a shutdown, and is back;");
+  EXPECT_EQ(after(65), "");
+  put("nodes", "a", R"("status":{)" + condition("Ready", "Unknown") + "}");
+  EXPECT_NE(after(300), "");
+  come_back(false);
+  EXPECT_EQ(after(5), "") << "NodeLost has covered it";
 }
 
 class StandbyProblems : public ProblemsTest {
@@ -239,7 +301,19 @@ TEST_F(ProblemsTest, ReportsASubscriptionThatHasFailedForAMinute) {
                   R"({{"type":"Ready","status":"False","lastTransitionTime":{}}}]}})",
                   ago(0)));
   EXPECT_EQ(after(55), "");
+  renew_sender();
   EXPECT_EQ(after(10), "subscription.chat NotDelivering: Its messages don't reach the target;");
+}
+
+TEST_F(ProblemsTest, ReportsASenderThatHasBeenSilentForAMinute) {
+  put("subscriptions", "chat", R"("status":{"state":"Active"})");
+  c.world.jump_wall_clock(std::chrono::hours(5));
+  EXPECT_EQ(after(55), "");
+  EXPECT_EQ(after(10),
+            "subscription.chat NotDelivering: It sends nothing, because the cluster's "
+            "sender doesn't run;");
+  renew_sender();
+  EXPECT_EQ(after(5), "");
 }
 
 TEST_F(ProblemsTest, ReportsRoutesWhoseClassIsMissing) {
@@ -320,6 +394,7 @@ TEST_F(ProblemsTest, LetsNodesReportAfterDowntimeBeforeItBlamesAWait) {
   c.store.erase(key("pods", "crashing"));
   for (const char* name : {"good", "creating"}) pod(name, "", true, running(), probe);
   EXPECT_EQ(after(11), "pod.bad ProbeFailing: The Pod fails its probe;");
+  pass(20);  // the start of the others explains it no longer
   size_t written = writes();
   start();
   EXPECT_EQ(after(60), "pod.bad ProbeFailing: The Pod fails its probe;");

@@ -34,6 +34,8 @@ class RequestAlarms {
   // Call it when this process begins to lead. One that started during an outage has no alarm of its
   // own, and must continue the alarms in the Problems.
   void take_over();
+  // As in the Detector.
+  int64_t last_bad(const Object& route) { return state_of(route).detector.last_bad(); }
 
  private:
   struct State {

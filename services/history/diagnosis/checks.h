@@ -23,12 +23,15 @@ using Verdict = std::optional<Finding>;
 
 // How long the end of an object may be overdue.
 inline constexpr int64_t kDeletionSeconds = 60;
+// How long a restart is reported, so that a new leader of the controllers still finds it.
+inline constexpr int64_t kRestartSeconds = 60;
 // How long an object may wait for another that is created with it, or for room.
 inline constexpr int64_t kOrderSeconds = 3;
 
 // A Pod, or a kind that creates Pods.
 bool is_workload(const schema::KindInfo& kind);
 Verdict check_workload(View& view, const Object& workload);
+Verdict check_crashes(View& view, const Object& workload);      // single ones
 Health health_of_workload(View& view, const Object& workload);  // not for a CronJob
 Verdict check_claim(View& view, const Object& claim);
 // Names the claim, if one keeps the finding's Pod from starting.
@@ -41,6 +44,7 @@ Verdict check_route(View& view, const Object& route, bool consequences);
 // For an Ingress or a Gateway.
 Verdict check_acme(View& view, const Object& requester);
 Verdict check_node(View& view, const Object& node);
+Verdict check_absence(View& view, const Object& node);
 Verdict check_ports_of_node(const Object& node);
 // For an Ingress or a Gateway.
 Verdict check_ports_of_site(View& view, const Object& subject);

@@ -107,8 +107,9 @@ std::string_view name_of(Reason reason) {
       "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
       "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
       "CallsFailing",       "VolumeAtRisk",    "StandbyAtRisk",     "Reverted",
-      "GuardFailed",        "PortConflict",    "NodeCloned",        "HostConflict"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kHostConflict) + 1);
+      "GuardFailed",        "PortConflict",    "NodeCloned",        "HostConflict",
+      "Restarted"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kRestarted) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -205,6 +206,15 @@ ObjectKey workload_key(Object part, const std::function<Object(const ObjectKey&)
   return key;
 }
 
+// A ReplicaSet's name ends with the hash of its template.
+std::string application_of(const Object& pod) {
+  ObjectKey key = owner_key(pod).value_or(pod.key());
+  std::string hash = fmt::format("-{}", pod.label("pod-template-hash").value_or(""));
+  if (key.kind->builtin_name() == "ReplicaSet" && key.name.ends_with(hash))
+    return "deployment/" + key.name.substr(0, key.name.size() - hash.size());
+  return fmt::format("{}/{}", key.kind->singular, key.name);
+}
+
 Object owner_of(View& view, const Object& object) {
   auto key = owner_key(object);
   Object owner = key ? view.find(*key).value_or(Object()) : Object();
@@ -232,6 +242,13 @@ Verdict diagnose_for_list(View& view, const Object& subject) {
   // The garbage collector deletes the parts of a workload that is gone.
   if (whole_kind(subject) && (!subject.terminating() || owner_of(view, subject))) return {};
   return completed(view, subject, check_kind(view, subject, false));
+}
+
+Verdict diagnose_restart(View& view, const Object& subject) {
+  if (subject.terminating() || whole_kind(subject)) return {};
+  if (subject.kind().builtin_name() == "Node") return check_absence(view, subject);
+  const bool serves = is_workload(subject.kind()) && subject.kind().group != "batch";
+  return serves ? check_crashes(view, subject) : Verdict();
 }
 
 const std::vector<const schema::KindInfo*>& subject_kinds() {

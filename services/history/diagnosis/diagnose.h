@@ -23,8 +23,12 @@ std::optional<Finding> diagnose(View& view, const Object& subject);
 // workload, and none that is a consequence of another.
 std::optional<Finding> diagnose_for_list(View& view, const Object& subject);
 
-// Returns that list for a namespace, ordered by namespace, kind and name. `ns` "": for all
-// namespaces and the cluster-scoped kinds.
+// For a subject without a finding: returns a recent crash of a container, or the unplanned absence
+// of a node that has just returned. Neither is a present fault, so no verdict depends on them.
+std::optional<Finding> diagnose_restart(View& view, const Object& subject);
+
+// Returns the list of all problems for a namespace, ordered by namespace, kind and name. `ns` "":
+// for all namespaces and the cluster-scoped kinds.
 std::vector<Finding> diagnose_all(View& view, std::string_view ns);
 
 // The built-in kinds that diagnose_all() checks.
@@ -42,6 +46,8 @@ std::optional<ObjectKey> owner_key(const Object& part);
 ObjectKey workload_key(
     Object part, const std::function<Object(const ObjectKey&)>& read,
     const std::function<std::optional<ObjectKey>(const Object&)>& owner = owner_key);
+// Returns the workload of a Pod as "deployment/web", without reading another object.
+std::string application_of(const Object& pod);
 // Returns the workload that the object is a part of, such as a Pod's Deployment; else the object.
 Object workload_of(View& view, const Object& object);
 // Returns the uid of the workload that the object is directly a part of; "" if there is none.

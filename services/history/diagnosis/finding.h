@@ -58,6 +58,7 @@ enum class Reason : uint8_t {
   kPortConflict,  // of a node, an Ingress or a Gateway
   kNodeCloned,
   kHostConflict,  // of an Ingress or route that serves a host of another namespace
+  kRestarted,     // a single crash, or a node's past absence; only for the controller of Problems
 };
 // In the order of requests::kSignals.
 inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,
@@ -77,6 +78,9 @@ struct Finding {
   // Both without counters, as a Problem has them: "Some Pods crash. Old Pods still serve"
   std::string summary;
   int64_t start = 0;  // Unix seconds
+
+  // The subject works at the moment, although that is no proof yet.
+  bool is_recovering = false;
 
   // ---- Witnesses, for explanations. Each may be empty. Texts are not escaped. ----
   Object pod;  // the oldest Pod that has this reason

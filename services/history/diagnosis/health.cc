@@ -7,6 +7,7 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/history/diagnosis/backends.h"
 #include "services/history/diagnosis/checks.h"
 
 namespace kubus::diagnosis {
@@ -57,7 +58,7 @@ Health health_of_cron_job(View& view, const Object& cron_job, int64_t since) {
   const auto* status = cron_job.as<batch::v1::CronJob>()->status();
   if (get(status, &batch::v1::CronJobStatus::last_successful_time).value_or(0) >= since)
     return Health::kProven;
-  Health out = Health::kUnknown;
+  Health out = cron_job.field("spec.suspend") == "true" ? Health::kStopped : Health::kUnknown;
   for (const Object& job : view.dependents(cron_job, schema::builtin_kind("batch", "Job"))) {
     const auto* of_job = job.as<batch::v1::Job>()->status();
     const auto* complete = condition_in(of_job, "Complete", "True");
@@ -68,6 +69,15 @@ Health health_of_cron_job(View& view, const Object& cron_job, int64_t since) {
 }
 
 }  // namespace
+
+View::Objects workloads_behind_route(View& view, const Object& route) {
+  View::Objects out;
+  for (const ObjectKey& key : services_behind(route)) {
+    if (const Object service = view.find(key).value_or(Object()))
+      std::ranges::move(workloads_behind(view, service), std::back_inserter(out));
+  }
+  return out;
+}
 
 Health health_of(View& view, const Object& subject, std::string_view reason, int64_t since) {
   const std::string_view kind = subject.kind().builtin_name();

@@ -29,6 +29,8 @@ class Indexes {
   virtual std::optional<BadRequests> bad_requests(const Object& route) = 0;
   virtual std::optional<int64_t> failing_calls(const Object& workload) = 0;
   virtual View::Objects nodes_with_port_conflicts() = 0;
+  // Returns since when the sender of Subscriptions has been silent, if that is too long.
+  virtual std::optional<int64_t> dead_sender(const Object& subscription) = 0;
 };
 
 // Returns the metadata of a Pod, or of a workload's template for Pods; null if there is none.

@@ -16,6 +16,7 @@
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/backups/consistency.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/nodes/absence.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/nodes/holder.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -269,6 +270,17 @@ Verdict check_node(View& view, const Object& node) {
   }
   Verdict clone = check_clone(node);
   return clone ? clone : check_room(node);
+}
+
+Verdict check_absence(View& view, const Object& node) {
+  const auto absence = nodes::absence_of(node);
+  if (!absence || absence->is_planned || !absence->to ||
+      view.moment().reached(*absence->to + kRestartSeconds))
+    return {};
+  Finding out = finding_of(node, Reason::kRestarted,
+                           "The machine was away without a shutdown, and is back", absence->from);
+  out.is_recovering = true;
+  return out;
 }
 
 Verdict check_store(View& view, const Object& ns) {

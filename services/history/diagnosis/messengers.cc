@@ -3,10 +3,31 @@
 #include "schemas/subscriptions/v1/subscriptions_generated.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/indexes.h"
 
 namespace kubus::diagnosis {
+namespace {
+
+// A dead sender writes no status. For all but the controller, its Problem is the record.
+Verdict check_sender(View& view, const Object& subscription) {
+  constexpr const char* kImpact = "It sends nothing, because the cluster's sender doesn't run";
+  std::optional<int64_t> since;
+  if (auto* indexes = dynamic_cast<Indexes*>(&view)) {
+    since = indexes->dead_sender(subscription);
+  } else if (const Object problem = view.find(problem_key(subscription.key())).value_or(Object());
+             problem && problem.field("spec.impact") == kImpact) {
+    since = creation_of(problem);
+  }
+  if (!since) return {};
+  Finding out = finding_of(subscription, Reason::kNotDelivering, kImpact, *since);
+  out.message = "see `kubus doctor` and logs/subscriptions.log on the control plane";
+  return out;
+}
+
+}  // namespace
 
 Verdict check_subscription(View& view, const Object& subscription) {
+  if (Verdict dead = check_sender(view, subscription)) return dead;
   // A target may restart. A Secret or a binding may be created a moment after the Subscription.
   constexpr int64_t kFailingSeconds = 60, kBlockedSeconds = 15;
   const auto* status = subscription.as<subscriptions::v1::Subscription>()->status();

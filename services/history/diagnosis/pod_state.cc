@@ -22,6 +22,8 @@ constexpr int64_t kReadySeconds = 30;     // the least time for a container to b
 constexpr int64_t kStartSeconds = 300;    // for a start that reports no obstacle
 constexpr int64_t kStableSeconds = 600;   // a run that long ends a loop of restarts
 constexpr int64_t kRecentSeconds = 120;
+// A loop of crashes shows within this time, and a program that has run this long had started.
+constexpr int64_t kBriefSeconds = 10;
 constexpr int64_t kInitSeconds = 15;  // a shorter run of an init container is never reported
 
 // Returns how long the probes of a container may take to pass; 0 if it has none.
@@ -64,7 +66,11 @@ class PodReader {
     } else if (phase != "Succeeded") {
       out_.live = true;
       read_live();
-      out_.working = !out_.reason && condition_in(status_, "Ready", "True") != nullptr;
+      const auto* ready = condition_in(status_, "Ready", "True");
+      out_.working = !out_.reason && ready != nullptr;
+      out_.is_ready_again =
+          ready && out_.ends > 0 &&
+          moment_.reached(ready->last_transition_time().value_or(began_) + kBriefSeconds);
     }
     return std::move(out_);
   }
@@ -251,9 +257,11 @@ class PodReader {
     if (waits != "CrashLoopBackOff") {
       // Another obstacle, or the restart of the machine.
       const auto* sandbox = condition_in(status_, "PodReadyToStartContainers", "True");
-      bool new_sandbox = sandbox && sandbox->last_transition_time().value_or(0) >= ended;
+      bool new_sandbox =
+          sandbox ? sandbox->last_transition_time().value_or(0) >= ended
+                  : condition_in(status_, "PodReadyToStartContainers", "False") != nullptr;
       if ((!waits.empty() && !starts) || new_sandbox || text_of(end->reason()) == "Unknown") return;
-      if (!memory && !loops && moment_.patient) return;
+      if (!memory && !loops && moment_.patient) return note_crash(c, *end, ran);
     }
     int64_t proof = std::min(2 * ran + 10, kStableSeconds);
     if (const auto* spec = spec_of(c); spec && !c.ready().value_or(false))
@@ -264,6 +272,15 @@ class PodReader {
     Reason reason = reason_of_end(c, *end);
     if (report(reason, since, end_text(*end), &c) && reason != Reason::kCannotStart)
       out_.ends = static_cast<int>(std::clamp<int64_t>(ends, 1, INT32_MAX));
+  }
+
+  // A program that ends with 0, as a worker does after some hours, hasn't crashed.
+  void note_crash(const ContainerStatus& c, const core::v1::ContainerStateTerminated& end,
+                  int64_t ran) {
+    const int64_t ended = end.finished_at().value_or(began_);
+    if (end.exit_code().value_or(0) == 0 || ran < kBriefSeconds || !restarts_always(c)) return;
+    if (c.ready().value_or(false) && moment_.reached(ended + kRestartSeconds)) return;
+    if (moment_.reached(ended + kBriefSeconds)) out_.crashed_at = std::max(out_.crashed_at, ended);
   }
 
   Reason reason_of_end(const ContainerStatus& c,
@@ -335,7 +352,8 @@ bool Moment::reached(int64_t time) {
 
 bool PodState::counts_like(const PodState& other) const {
   return live == other.live && working == other.working && reason == other.reason &&
-         failed_recently == other.failed_recently;
+         failed_recently == other.failed_recently && is_ready_again == other.is_ready_again &&
+         crashed_at == other.crashed_at;
 }
 
 PodState state_of(const Object& pod, Moment& moment) {
@@ -346,6 +364,8 @@ void PodGroup::add(const PodState& state) {
   ++size;
   live += state.live;
   failed_recently += state.failed_recently;
+  ready_again += state.is_ready_again;
+  if (state.crashed_at != 0) crashed.emplace(place_of(state), state);
   last_creation = std::max(last_creation, creation_of(state.pod));
   if (state.working) working.emplace(place_of(state), state);
   if (state.reason) troubled[*state.reason].emplace(place_of(state), state);
@@ -355,6 +375,8 @@ void PodGroup::remove(const PodState& state) {
   --size;
   live -= state.live;
   failed_recently -= state.failed_recently;
+  ready_again -= state.is_ready_again;
+  if (state.crashed_at != 0) crashed.erase(place_of(state));
   if (state.working) working.erase(place_of(state));
   if (!state.reason) return;
   States& states = troubled[*state.reason];

@@ -27,6 +27,8 @@ struct PodState {
   bool live = false;     // neither finished nor terminating
   bool working = false;  // ready, and without a reason
   bool failed_recently = false;
+  bool is_ready_again = false;  // it has restarted too often to count as working, but it serves
+  int64_t crashed_at = 0;       // of a recent crash that is no reason; 0: there is none
   std::optional<Reason> reason;
   int64_t since = 0;
   std::string container, message;
@@ -46,9 +48,9 @@ struct PodGroup {
   void add(const PodState& state);
   void remove(const PodState& state);  // one that was added
 
-  int size = 0, live = 0, failed_recently = 0;
+  int size = 0, live = 0, failed_recently = 0, ready_again = 0;
   int64_t last_creation = 0;  // of any Pod that was added
-  States working;
+  States working, crashed;
   std::map<Reason, States> troubled;  // has no empty entries
 };
 

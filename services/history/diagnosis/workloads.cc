@@ -1,5 +1,6 @@
 // The findings of Pods and of the kinds that create them.
 #include <algorithm>
+#include <array>
 
 #include "schemas/apps/v1/apps_generated.h"
 #include "schemas/apps/v1/daemonset_generated.h"
@@ -7,7 +8,9 @@
 #include "schemas/batch/v1/batch_generated.h"
 #include "schemas/core/v1/replication_generated.h"
 #include "schemas/lib/base/phrases.h"
+#include "services/common/kinds/cron/failed_run.h"
 #include "services/common/kinds/pods/replacement.h"
+#include "services/common/kinds/subscriptions/problems.h"
 #include "services/history/diagnosis/checks.h"
 
 namespace kubus::diagnosis {
@@ -125,6 +128,26 @@ class WorkloadReader {
     return kind_ == "Deployment" ? stuck_rollout() : std::nullopt;
   }
 
+  Verdict single_crashes() const {
+    const PodState* latest = nullptr;
+    size_t count = 0;
+    for (const Part& part : parts_) {
+      if (!part.pods) continue;
+      count += part.pods->crashed.size();
+      for (const auto& [place, state] : part.pods->crashed) {
+        if (!latest || state.crashed_at > latest->crashed_at) latest = &state;
+      }
+    }
+    if (!latest) return {};
+    Finding out = finding_of(workload_, Reason::kRestarted,
+                             count == 1 ? "A Pod has crashed" : subscriptions::kSeveralCrashes,
+                             latest->crashed_at);
+    out.pod = latest->pod;
+    out.is_recovering = working_ > 0;
+    if (working_ == 0) add_remaining(&out);
+    return out;
+  }
+
   Health health() const {
     if (kind_ == "Pod" && workload_.field("status.phase") == "Succeeded") return Health::kProven;
     if (kind_ == "Job" && workload_.field("spec.suspend") != "true") {
@@ -147,6 +170,7 @@ class WorkloadReader {
     known_ = known_ && pods != nullptr;
     if (!pods) return;
     live_ += pods->live;
+    ready_again_ += pods->ready_again;
     working_ += static_cast<int>(pods->working.size());
     if (pods->working.empty()) return;
     const Object& newest = pods->working.rbegin()->second.pod;
@@ -175,6 +199,8 @@ class WorkloadReader {
     out.pod = state->pod;
     out.container = state->container;
     out.message = state->message;
+    out.is_recovering =
+        kind_ != "Job" && state->is_ready_again && working_ + ready_again_ >= wanted_;
     refine(&out);
     blame_dead_machine(&out, count);
     describe(&out, count, state->ends > 1 ? ends_in_sandbox(*state) : state->ends);
@@ -387,12 +413,24 @@ class WorkloadReader {
   View& view_;
   const Object& workload_;
   const std::string& kind_;
-  int wanted_, live_ = 0, working_ = 0;
+  int wanted_, live_ = 0, working_ = 0, ready_again_ = 0;
   bool known_ = true;
   PodGroup own_;  // of a single Pod
   std::vector<Part> parts_;
   Object working_pod_;
 };
+
+Verdict recorded_failure(const Object& cron_job, int64_t success) {
+  constexpr std::array kImpacts{
+      "Its last run has failed", "A run was replaced or deleted before it ended",
+      "A run hangs: it goes on long after the next one was due",
+      "A run has missed its starting deadline", "The Job of a run can't be created"};
+  static_assert(kImpacts.size() == cron::FailedRun::kOutcomes.size());
+  const auto run = cron::FailedRun::parse(cron_job.annotation(cron::kFailedRun).value_or(""));
+  if (!run || run->time < success || cron_job.field("spec.suspend") == "true") return {};
+  return finding_of(cron_job, Reason::kJobFailed, kImpacts.at(static_cast<size_t>(run->outcome)),
+                    run->time);
+}
 
 // A failure counts until a later run has succeeded.
 Verdict check_cron_job(View& view, const Object& cron_job) {
@@ -413,7 +451,7 @@ Verdict check_cron_job(View& view, const Object& cron_job) {
     out->subject = cron_job.key();
     return out;
   }
-  return {};
+  return recorded_failure(cron_job, success);
 }
 
 }  // namespace
@@ -427,6 +465,10 @@ bool is_workload(const schema::KindInfo& kind) {
 
 Health health_of_workload(View& view, const Object& workload) {
   return WorkloadReader(view, workload).health();
+}
+
+Verdict check_crashes(View& view, const Object& workload) {
+  return WorkloadReader(view, workload).single_crashes();
 }
 
 Verdict check_workload(View& view, const Object& workload) {

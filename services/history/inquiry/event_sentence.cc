@@ -31,11 +31,6 @@ constexpr std::string_view kRestartPath =
     "spec.template.metadata.annotations[kubectl.kubernetes.io/restartedAt]";
 constexpr std::string_view kReadyPath = "status.conditions[type=Ready].status";
 
-std::string duration_words(int64_t seconds) {
-  if (seconds < 120) return fmt::format("{} s", seconds);
-  return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
-}
-
 // Whether the change says nothing that its neighbours don't: an empty map that was filled, the key
 // of a new list item, or the time of a condition.
 bool is_filler(const FieldChange& c) {
@@ -392,6 +387,11 @@ class SentenceWriter {
 };
 
 }  // namespace
+
+std::string duration_words(int64_t seconds) {
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
+}
 
 bool is_event_kind(const schema::KindInfo* kind) {
   return kind != nullptr && kind->builtin_name() == "Event" &&

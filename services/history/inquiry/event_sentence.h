@@ -34,4 +34,7 @@ bool is_event_kind(const schema::KindInfo* kind);
 Sentence event_sentence(const kit::EventView& event, const std::vector<FieldChange>& changes,
                         SentenceStyle style);
 
+// Returns "45 s", "12 min" or "3 h".
+std::string duration_words(int64_t seconds);
+
 }  // namespace kubus::inquiry

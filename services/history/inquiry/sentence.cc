@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
@@ -52,6 +54,13 @@ Sentence& Sentence::prose(std::string_view text) {
   bool harmless = text.empty() || consists_of_alnum_and(" ,;.'", text);
   for (size_t i = 1; i < text.size(); ++i) harmless &= text[i - 1] != '.' || text[i] == ' ';
   spans_.back().from_user = !harmless;
+  return *this;
+}
+
+Sentence& Sentence::insert_before(std::string_view words, const Sentence& more) {
+  const auto place = std::ranges::find_if(
+      spans_, [&](const Span& span) { return !span.from_user && span.text == words; });
+  spans_.insert(place, more.spans_.begin(), more.spans_.end());
   return *this;
 }
 

@@ -19,6 +19,8 @@ class Sentence {
   Sentence& prose(std::string_view text);
   // Replaces what the first call has appended.
   Sentence& replace_first(std::string_view words);
+  // Inserts `more` before the words of an earlier call of words(), or else at the end.
+  Sentence& insert_before(std::string_view words, const Sentence& more);
 
   std::string plain() const;
   // Returns the line for Slack and Mattermost. Users' text can't mention, link or format in either.

@@ -136,12 +136,14 @@ std::string lasting_text(Trial& trial, const Finding& finding) {
   return text;
 }
 
-// A fork has no Ingress agents, requests, calls or copies, so it can't tell how these Problems
-// would go. note_routes() predicts what the agents would refuse.
+// A fork has no Ingress agents, requests, calls, copies, sender or crashes, so it can't tell how
+// these Problems would go. note_routes() predicts what the agents would refuse.
 bool needs_real_agents(std::string_view reason) {
   return reason == diagnosis::name_of(Reason::kNotServed) ||
          reason == diagnosis::name_of(Reason::kCallsFailing) ||
          reason == diagnosis::name_of(Reason::kStandbyAtRisk) ||
+         reason == diagnosis::name_of(Reason::kNotDelivering) ||
+         reason == diagnosis::name_of(Reason::kRestarted) ||
          std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;
 }
 

@@ -216,6 +216,16 @@ void Detector::abandon() {
   }
 }
 
+int64_t Detector::last_bad() const {
+  int64_t out = 0;
+  for (const auto& [name, rule] : rules_) {
+    for (const Watch& watch : rule.watches) {
+      if (watch.alarm() != nullptr) out = std::max(out, watch.last_bad());
+    }
+  }
+  return out;
+}
+
 std::optional<Alarm> Detector::alarm() const {
   std::optional<Alarm> out;
   for (const auto& [name, rule] : rules_) {

@@ -40,6 +40,7 @@ class Watch {
   void resume(const Alarm& alarm, int64_t now);
   void close();
   const Alarm* alarm() const { return open_ ? &alarm_ : nullptr; }
+  int64_t last_bad() const { return last_bad_; }  // while the alarm is open
   // Whether good requests have ended the last alarm, and not disuse, habit or another limit.
   bool has_recovered() const { return recovered_; }
 
@@ -79,6 +80,8 @@ class Detector {
   // Ends all alarms without a recovery, and keeps the past.
   void abandon();
   std::optional<Alarm> alarm() const;
+  // Returns the time of the latest bad request that an alarm has counted; 0 without an alarm.
+  int64_t last_bad() const;
   // As in Watch, for the alarms that ended last.
   bool has_recovered() const { return recovered_; }
 

@@ -20,6 +20,29 @@ inline constexpr std::string_view kLastSeenAnnotation = "kubus.io/last-seen";
 inline constexpr std::string_view kCriticalPath = "metadata.annotations[kubus.io/critical]",
                                   kEndingPath = "metadata.annotations[kubus.io/ending]";
 
+// The name of a Lull. It is absent while the subject simply fails.
+inline constexpr std::string_view kLullAnnotation = "kubus.io/lull";
+
+// Why an open Problem is no reason for an alarm at the moment.
+enum class Lull : uint8_t {
+  kNone,
+  kExpected,    // a command or a planned shutdown explains it, for a limited time
+  kRecovering,  // its subject works, but that is no proof yet
+};
+inline constexpr std::array<std::string_view, 3> kLullNames{"", "expected", "recovering"};
+inline std::string_view name_of(Lull lull) {
+  return kLullNames.at(static_cast<size_t>(lull));
+}
+inline Lull lull_of(const Object& problem) {
+  for (const Lull lull : {Lull::kExpected, Lull::kRecovering}) {
+    if (problem.annotation(kLullAnnotation) == name_of(lull)) return lull;
+  }
+  return Lull::kNone;
+}
+
+// Begins the impact of the reason Restarted, if it stands for more than one crash.
+inline constexpr const char* kSeveralCrashes = "Several Pods have crashed";
+
 // Why a Problem has ended.
 enum class Ending : uint8_t {
   kRecovered,    // there is proof that its subject works
@@ -52,9 +75,11 @@ inline bool is_outage(std::string_view kind, std::string_view reason, std::strin
 // Returns whether it is an outage, or visitors get errors.
 inline bool is_critical(std::string_view kind, std::string_view reason, std::string_view impact) {
   return is_outage(kind, reason, impact) || reason == "RequestsFailing" || reason == "NotServed" ||
-         (reason == "PortConflict" && kind != "Node");
+         (reason == "PortConflict" && kind != "Node") || (reason == "Restarted" && kind == "Node");
 }
 
+// The Lease in kube-system that the leading sender holds.
+inline constexpr const char* kSenderLease = "kubus-subscriptions";
 // Leases in kube-system. The sender renews the first, and the controllers copy its renewTime to the
 // second. Renewals are neither delivered nor kept as old changes.
 inline constexpr const char *kPulseLease = "kubus-pulse", *kEchoLease = "kubus-pulse-echo";

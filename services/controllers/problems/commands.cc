@@ -1,0 +1,175 @@
+#include "services/controllers/problems/commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "schemas/core/v1/pod_generated.h"
+#include "services/common/host/node/container_options.h"
+#include "services/common/kinds/releases/releases.h"
+#include "services/common/kinds/subscriptions/problems.h"
+#include "services/history/diagnosis/backends.h"
+#include "services/history/diagnosis/checks.h"
+
+namespace kubus::controllers::problems {
+namespace {
+
+using core::v1::ContainerState;
+using core::v1::PodStatus;
+using Stage = PodCourse::Stage;
+
+// Returns the objects of a namespace.
+auto objects_in(const kit::Informer& informer, const std::string& ns) {
+  const auto& all = informer.all();
+  return std::ranges::subrange(all.lower_bound(std::pair(ns, std::string())),
+                               all.lower_bound(std::pair(ns + '\0', std::string())));
+}
+
+bool is_of_job(const Object& pod) {
+  const auto owner = diagnosis::owner_key(pod);
+  return owner && owner->kind->builtin_name() == "Job";
+}
+
+bool is_expected_outage(const Object& problem) {
+  return subscriptions::lull_of(problem) == subscriptions::Lull::kExpected &&
+         has_phrase(problem.field("spec.impact").value_or(""), phrase::kNoneServes);
+}
+
+// Adds what the containers show: an ordered stop or restart, or an end since the Pod began.
+void read_containers(const PodStatus* status, PodCourse* out) {
+  bool all_run = true;
+  for (const auto* c : Elements(get(status, &PodStatus::container_statuses))) {
+    const auto* running = get(c->state(), &ContainerState::running);
+    const auto* current = get(c->state(), &ContainerState::terminated);
+    const auto* end = current ? current : get(c->last_state(), &ContainerState::terminated);
+    const int64_t started = running ? running->started_at().value_or(0) : 0;
+    all_run = all_run && running != nullptr;
+    out->running_since = std::max(out->running_since, started);
+    if (end == nullptr || end->finished_at().value_or(0) <= out->began) continue;
+    if (text_of(end->reason()) != agents::kStoppedReason) {
+      out->stage = Stage::kFailing;
+    } else if (running != nullptr) {
+      out->began = started;
+    } else {
+      out->stage = Stage::kStopped;
+    }
+  }
+  if (!all_run) out->running_since = 0;
+}
+
+}  // namespace
+
+Commands::Commands(Shared& shared)
+    : clock_(shared.ports.clock),
+      pods_(shared.informers.of("", "pods")),
+      nodes_(shared.informers.of("", "nodes")),
+      releases_(shared.informers.of("kubus.io", "releases")),
+      problems_(shared.informers.of("kubus.io", "problems")) {
+  pods_.on_change([this](const kit::Informer::Change& c) {
+    if (!c.now && c.before && !is_of_job(c.before)) on_removal(c.before);
+  });
+  nodes_.on_change([this](const kit::Informer::Change& c) {
+    if (c.before) shutdowns_.erase(std::string(c.before.name()));
+    if (const auto absence = nodes::absence_of(c.now); absence && absence->is_planned)
+      shutdowns_.emplace(c.now.name(), *absence);
+  });
+}
+
+void Commands::on_removal(const Object& pod) {
+  constexpr int64_t kKeptSeconds = 200;
+  constexpr size_t kMaxKept = 1000;
+  const int64_t now = clock_.wall_seconds();
+  removed_.emplace_back(pod.ns(), PodCourse{.workload = diagnosis::application_of(pod),
+                                            .stage = Stage::kStopped,
+                                            .changed = now});
+  while (removed_.size() > kMaxKept || removed_.front().second.changed < now - kKeptSeconds)
+    removed_.pop_front();
+}
+
+PodCourse Commands::course_of(const Object& pod) const {
+  const auto* whole = pod.as<core::v1::Pod>();
+  const auto* sandbox =
+      diagnosis::condition_in(whole->status(), "PodReadyToStartContainers", "True");
+  const auto* ready = diagnosis::condition_in(whole->status(), "Ready", "True");
+  const auto* last = ready ? ready : diagnosis::condition_in(whole->status(), "Ready", "False");
+  diagnosis::Moment moment{.now = clock_.wall_seconds()};
+  PodCourse out{.workload = diagnosis::application_of(pod),
+                .began = std::max(diagnosis::creation_of(pod),
+                                  sandbox ? sandbox->last_transition_time().value_or(0) : 0),
+                .changed = last ? last->last_transition_time().value_or(0) : 0,
+                .reason = diagnosis::state_of(pod, moment).reason};
+  const auto shutdown = shutdowns_.find(text_of(get(whole->spec(), &core::v1::PodSpec::node_name)));
+  if (shutdown != shutdowns_.end()) out.shutdown = shutdown->second;
+  read_containers(whole->status(), &out);
+
+  // One that becomes ready long after its start has failed in between.
+  constexpr int64_t kLongestStart = 600;
+  const bool is_first = out.stage == Stage::kStarting && out.changed < out.began + kLongestStart;
+  const bool was_ready = out.running_since != 0 && out.changed > out.running_since + 1;
+  if (pod.terminating()) {
+    out.stage = Stage::kLeaving;
+  } else if (ready != nullptr) {
+    out.stage = is_first ? Stage::kStarted : Stage::kServing;
+  } else if (was_ready || out.reason == diagnosis::Reason::kNodeLost) {
+    out.stage = Stage::kFailing;
+  }
+  return out;
+}
+
+const std::vector<PodCourse>& Commands::pods_in(const std::string& ns) {
+  if (std::exchange(read_at_, clock_.wall_seconds()) != clock_.wall_seconds()) read_.clear();
+  auto [entry, is_new] = read_.try_emplace(ns);
+  if (!is_new) return entry->second;
+  for (const auto& [key, pod] : objects_in(pods_, ns)) {
+    const auto* status = pod.as<core::v1::Pod>()->status();
+    const std::string_view phase = text_of(get(status, &PodStatus::phase));
+    if (!is_of_job(pod) && phase != "Succeeded" && phase != "Failed")
+      entry->second.push_back(course_of(pod));
+  }
+  for (const auto& [where, course] : removed_) {
+    if (where == ns) entry->second.push_back(course);
+  }
+  return entry->second;
+}
+
+// Compose stops the containers of a Pod, and Kubernetes' tools scale to zero.
+Surroundings::Backends Commands::backends_of(diagnosis::View& view, const Object& route) {
+  const std::vector<PodCourse>& pods = pods_in(std::string(route.ns()));
+  auto is_stopped = [&](const Object& workload) {
+    const std::string name = fmt::format("{}/{}", workload.kind().singular, workload.name());
+    auto is_its = [&](const PodCourse& pod) { return pod.workload == name; };
+    auto runs = [&](const PodCourse& pod) { return is_its(pod) && pod.stage != Stage::kStopped; };
+    auto rests = [&](const PodCourse& pod) { return is_its(pod) && pod.began != 0; };
+    return workload.field("spec.replicas") == "0" ||
+           (std::ranges::any_of(pods, rests) && std::ranges::none_of(pods, runs));
+  };
+  const diagnosis::View::Objects backends = diagnosis::workloads_behind_route(view, route);
+  using enum Surroundings::Backends;
+  return backends.empty()                            ? kAbsent
+         : std::ranges::all_of(backends, is_stopped) ? kStopped
+                                                     : kWanted;
+}
+
+int64_t Commands::explain(diagnosis::View& view, const Object& subject,
+                          const diagnosis::Finding& finding, bool is_critical) {
+  const std::string ns(subject.ns());
+  Surroundings around{.subject = fmt::format("{}/{}", subject.kind().singular, subject.name()),
+                      .created = diagnosis::creation_of(subject),
+                      .is_critical = is_critical};
+  if (finding.pod) around.witness = course_of(finding.pod);
+  for (const auto& [node, shutdown] : shutdowns_) {
+    if (subject.kind().builtin_name() != "Node" || node == subject.name())
+      around.shutdowns.push_back(shutdown);
+  }
+  if (finding.reason == diagnosis::Reason::kRequestsFailing) {
+    around.backends = backends_of(view, subject);
+    around.has_expected_outage = std::ranges::any_of(
+        objects_in(problems_, ns), [](const auto& one) { return is_expected_outage(one.second); });
+  }
+  around.awaits_release = std::ranges::any_of(
+      objects_in(releases_, ns), [](const auto& one) { return releasing::is_at_work(one.second); });
+  return expected_until(finding, around, pods_in(ns), clock_.wall_seconds());
+}
+
+}  // namespace kubus::controllers::problems
