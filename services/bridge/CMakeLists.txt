@@ -6,6 +6,7 @@ component(bridge_route SRCS bridge.cc config.cc positions.cc route.cc sinks/file
 component(bridge_targets
   SRCS http/beast_client.cc http/guarded_client.cc http/network.cc sinks/cause.cc sinks/explainer.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
        http/mail_client.cc sinks/chat.cc sinks/endpoint.cc sinks/heartbeat.cc sinks/incidents.cc
+       sinks/incident.cc sinks/incident_memory.cc sinks/incident_text.cc
        http/smtp_transcript.cc sinks/mail_backlog.cc sinks/receipt.cc
   TESTS sinks/chat_test.cc sinks/incidents_test.cc sinks/targets_test.cc
         http/smtp_transcript_test.cc sinks/receipt_test.cc sinks/refusals_test.cc

@@ -3,10 +3,8 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <openssl/sha.h>
 
 #include <algorithm>
-#include <array>
 #include <boost/json.hpp>
 #include <map>
 #include <set>
@@ -15,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/bridge/sinks/incident_memory.h"
 #include "services/bridge/sinks/links.h"
 #include "services/common/net/messages/messages.h"
 
@@ -154,10 +153,7 @@ std::string title_of(Messages messages) {
 
 // Is the same for all messages about the Problems of one subject.
 std::string thread_of(const Message& m, std::string_view source) {
-  const std::string text = fmt::format("{} {}", source, is_of_problem(m) ? subject_of(m) : m.id);
-  std::array<uint8_t, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(as_bytes(text).data(), text.size(), digest.data());
-  return fmt::format("{:02x}", fmt::join(std::span(digest).first(16), ""));
+  return digest_of(source, is_of_problem(m) ? subject_of(m) : m.id);
 }
 
 // `object` has the values that only these templates use.

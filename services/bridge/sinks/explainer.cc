@@ -66,6 +66,8 @@ void Explainer::explain_again(std::vector<Message>* messages) {
 }
 
 void Explainer::request(const Message& m, bool awaited) {
+  // Such a Problem causes no alarm yet, and its cause is clearer later.
+  if (context_.groups && m.lull != subscriptions::Lull::kNone) return;
   std::string uid = open_problem_uid(m);
   auto known = known_.find(uid);
   if (uid.empty() ||

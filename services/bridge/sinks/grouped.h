@@ -2,7 +2,9 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,8 +14,6 @@
 #include "services/bridge/sinks/sink.h"
 
 namespace kubus::bridge {
-
-inline constexpr size_t kMaxGroupedItems = 4096;
 
 // Sends what `Incidents` releases. The route does the retries and checks the rights, also for
 // messages that become due later.
@@ -28,52 +28,70 @@ class Grouped final : public Target {
     items.erase(items.begin(), items.begin() + static_cast<ptrdiff_t>(std::min(added_, offered_)));
     Target::deliver(std::move(items), std::move(done));
   }
-  size_t most_items() const override { return kMaxGroupedItems; }
+  size_t most_items() const override { return kMaxItems; }
   std::optional<Revision> first_held() const override {
-    auto held = incidents_.first_held();
-    if (unsent_.empty()) return held;
-    return std::min(unsent_.front().revision, held.value_or(unsent_.front().revision));
+    return earlier_of(incidents_.first_held(), Target::first_held() ? settled_.held : std::nullopt);
+  }
+  boost::json::object memory() const override {
+    return json_of(Target::first_held() ? settled_.memory : incidents_.memory());
   }
 
  private:
+  static constexpr size_t kMaxItems = 4096;
+
+  static std::optional<Revision> earlier_of(std::optional<Revision> a, std::optional<Revision> b) {
+    return a && b ? std::min(a, b) : std::max(a, b);
+  }
   bus::Clock& clock() const { return this->context().ports.clock; }
+  int64_t now() const { return clock().wall_seconds(); }
 
   void send(const Items& items, Messages messages, Sink::Done done) override {
     added_ += items.size();
     (void)KUBUS_HOLDS(this->context().ports.log, added_ == offered_);
-    for (const Message& m : messages)
-      incidents_.add(m, clock().now(),
-                     bus::Duration(std::max<int64_t>(clock().wall_ns() - m.time_ns, 0)));
-    if (this->context().has_failing_site)
-      incidents_.doubt_recoveries(this->context().has_failing_site, clock().now());
-    // Nothing counts as reported until the target accepts it. So an end that has waited for the
-    // target is still dropped if its Problem returns.
-    auto after = std::make_shared<Incidents>(incidents_);
-    auto due = std::make_shared<std::vector<Message>>(unsent_);
-    if (due->empty()) *due = after->take_due(clock().now());
-    auto ended = [this, after, due, done = std::move(done)](Delivery delivery) {
+    if (!Target::first_held()) settled_ = {incidents_.memory(), incidents_.first_held()};
+    if (!messages.empty()) settled_.held = earlier_of(settled_.held, messages.front().revision);
+    for (const Message& m : messages) incidents_.add(m, now());
+    // Nothing counts as reported until the target accepts it. So an alarm that has waited for the
+    // target is still dropped if its Problem ends.
+    std::vector<Incidents::Report> due = unsent_.empty() ? incidents_.due(now()) : unsent_;
+    std::vector<Message> batch;
+    for (size_t i = 0; i < std::min(due.size(), Target::most_items()); ++i)
+      batch.push_back(due[i].message);
+    auto ended = [this, due = std::move(due), done = std::move(done)](Delivery delivery) {
       if (!delivery.problem) return done(std::move(delivery));
-      incidents_ = std::move(*after);
-      unsent_.assign(due->begin() + static_cast<ptrdiff_t>(delivery.taken), due->end());
+      for (size_t i = 0; i < delivery.taken; ++i) incidents_.note_sent(due.at(i), now());
+      unsent_.assign(due.begin() + static_cast<ptrdiff_t>(delivery.taken), due.end());
       // Until all is sent, the items stay in the route's queue, which bounds the memory.
       delivery.taken = unsent_.empty() ? std::exchange(added_, 0) : 0;
+      incidents_.forget(now());
       wake_when_due();
       done(std::move(delivery));
     };
-    if (due->empty()) return ended({.sent = false});
-    Target::send(items, Messages(*due).first(std::min(due->size(), Target::most_items())), ended);
+    if (batch.empty()) return ended({.sent = false});
+    Target::send(items, batch, std::move(ended));
   }
 
+  // Timers don't follow the wall clock, which may be set.
   void wake_when_due() {
+    constexpr bus::Duration kMaxSleep = std::chrono::minutes(5);
     timer_.reset();
-    if (auto due = unsent_.empty() ? incidents_.next_due() : clock().now())
-      timer_ = clock().after(std::max(*due - clock().now(), bus::Duration()), this->context().wake);
+    const auto due = unsent_.empty() ? incidents_.next_due(now()) : now();
+    if (!due) return;
+    const bus::Duration left = std::chrono::seconds(*due) - bus::Duration(clock().wall_ns());
+    timer_ = clock().after(std::clamp(left, bus::Duration(), kMaxSleep), this->context().wake);
   }
 
-  Incidents incidents_;
-  std::vector<Message> unsent_;  // the rest of what was due, if the target took only a part
-  size_t offered_ = 0;           // items of the present delivery
-  size_t added_ = 0;             // items at the front of the route's queue that `incidents_` has
+  Incidents incidents_{memory_in(this->context().memory, now()), this->context().uid,
+                       this->context().has_failing_site, now()};
+  // The state before the first message that the target has accepted, but still holds for one of its
+  // recipients. A successor must start there.
+  struct {
+    IncidentMemory memory;
+    std::optional<Revision> held;
+  } settled_;
+  std::vector<Incidents::Report> unsent_;  // the rest of what was due, if the target took a part
+  size_t offered_ = 0;                     // items of the present delivery
+  size_t added_ = 0;  // items at the front of the route's queue that `incidents_` has
   std::unique_ptr<bus::Timer> timer_;
 };
 

@@ -35,30 +35,36 @@ class Heartbeat final : public TargetSink {
   size_t most_event_bytes() const override { return SIZE_MAX; }
   std::string target() const override { return targets::origin_of(endpoint_.address.url); }
   std::string trouble() const override { return trouble_; }
-  void test(std::function<void(Status)> done) override { beat(std::move(done)); }
+  void test(std::function<void(Status)> done) override { beat(Purpose::kSample, std::move(done)); }
   // A monitor would take any request for a sign of health.
   void announce(Message, std::function<void(Status)> done) override {
     deliver({}, [done = std::move(done)](const Delivery&) { done({}); });
   }
 
  private:
-  void beat(std::function<void(Status)> done) {
+  enum class Purpose : uint8_t { kSample, kRoutine };
+
+  void beat(Purpose purpose, std::function<void(Status)> done) {
     auto ended = [this, done = std::move(done)](const Status& status) {
       trouble_ = status ? "" : status.error().message;
       context_.on_trouble();
       done(status);
     };
-    context_.vouch(lifetime_.bind([this, ended](const Status& healthy) {
-      if (healthy) return call_monitor(ended);
+    context_.vouch(lifetime_.bind([this, purpose, ended](const Status& healthy) {
+      if (healthy) return call_monitor(purpose, ended);
       ended(Error(Code::kUnavailable, "the heartbeat is withheld: " + healthy.error().message));
     }));
   }
 
-  void call_monitor(const std::function<void(Status)>& done) {
+  void call_monitor(Purpose purpose, const std::function<void(Status)>& done) {
     // Uptime Kuma 1 accepts no other method.
     HttpPost request{.url = endpoint_.address.url,
                      .message = {.method = "GET", .headers = endpoint_.headers}};
-    client_->post(std::move(request), [done](const Result<ClientAnswer>& answer) {
+    client_->post(std::move(request), [purpose, done](const Result<ClientAnswer>& answer) {
+      // A web page usually means a wrong URL, but a home-made monitor may answer with one.
+      if (purpose == Purpose::kRoutine && answer && answer->status / 100 == 2 &&
+          !answer->diverted && is_web_page(*answer))
+        return done({});
       const Receipt receipt = receipt_of(targets::Type::kHeartbeat, 1, answer, false);
       done(receipt.is_taken() ? Status() : Error(Code::kUnavailable, receipt.why));
     });
@@ -66,7 +72,7 @@ class Heartbeat final : public TargetSink {
 
   void beat_after(bus::Duration delay) {
     timer_ = context_.ports.clock.after(delay, [this] {
-      beat([this, began = context_.ports.clock.now()](const Status& status) {
+      beat(Purpose::kRoutine, [this, began = context_.ports.clock.now()](const Status& status) {
         const bus::Duration pause = status ? interval_ : std::min(interval_, kHeartbeatRetry);
         beat_after(std::max(began + pause - context_.ports.clock.now(), bus::Duration()));
       });

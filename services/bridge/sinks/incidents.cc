@@ -2,37 +2,77 @@
 
 #include <algorithm>
 #include <array>
+#include <ratio>
+#include <set>
+#include <utility>
 
 #include "schemas/lib/base/json_fields.h"
+#include "services/bridge/sinks/incident_text.h"
 #include "services/history/diagnosis/finding.h"
 
 namespace kubus::bridge {
 namespace {
 
-using subscriptions::Ending;
+using diagnosis::Reason;
+using subscriptions::Lull;
+using Role = Remembered::Role;
+using Told = Incident::Told;
 
-// A Problem that returns within this time flaps, until it stays away for as long.
-constexpr bus::Duration kCalm = std::chrono::minutes(10);
-// An outage of a flapping Problem is news if it lasts twice as long as any before, and at least
-// this long. After half of kCalm it always is.
-constexpr bus::Duration kLasting = std::chrono::seconds(50);
-// For the events that are already on their way, as after a restart.
-constexpr bus::Duration kInFlight = std::chrono::seconds(1);
-// Problems count as consequences for this long after a machine's loss or return.
-constexpr bus::Duration kAftermath = std::chrono::minutes(2);
-// By the first of these times, the Pods that can move have moved, and the others have Problems.
-constexpr bus::Duration kFirstDigest = std::chrono::seconds(55),
-                        kLaterDigest = std::chrono::seconds(30);
-// The ends of a loss wait for a pause among them, and for the applications that still fail.
-constexpr bus::Duration kSettle = std::chrono::seconds(20), kMaxSettle = std::chrono::minutes(5);
+constexpr const char* kMachines = "machines";
+// Failures that begin within this time of each other belong together.
+constexpr int64_t kAftermath = 120;
+// By then, the Pods of a lost machine have moved, and the clients of a database have noticed.
+constexpr int64_t kGather = 55;
+constexpr int64_t kMaxDelay = 100, kMaxSymptomDelay = 3600;
+// For the events that are on their way.
+constexpr int64_t kInFlight = 3, kLateEvent = 10;
+// After a boot, the first events show the state from before it.
+constexpr int64_t kStaleAlarm = 15, kStaleEnd = 40;
 
-bool is_loss(const Message& message) {
-  return message.reason == diagnosis::name_of(diagnosis::Reason::kNodeLost);
+template <size_t N>
+bool has_reason(const Message& message, const std::array<Reason, N>& reasons) {
+  return std::ranges::count(reasons, message.reason, diagnosis::name_of) > 0;
 }
 
-// The reasons of a loop of restarts count as one.
-std::string family_of(const std::string& reason) {
-  return diagnosis::is_restart_reason(reason) ? "" : reason;
+Role role_of(const Message& m) {
+  using enum Reason;
+  if (m.kind == "Node" && has_reason(m, std::array{kNodeLost, kNodeNotReady, kRestarted}))
+    return Role::kMachine;
+  if (has_reason(m, std::array{kRequestsFailing, kRequestsSlow, kPagesMissing, kCallsFailing}))
+    return Role::kSymptom;
+  return m.api_version == "apps/v1" || m.kind == "Pod" ? Role::kWorkload : Role::kOther;
+}
+
+Phase phase_of(const Message& m) {
+  if (m.type == Message::Type::kResolved) return Phase::kEnded;
+  return m.lull == Lull::kExpected     ? Phase::kExpected
+         : m.lull == Lull::kRecovering ? Phase::kRecovering
+                                       : Phase::kFailing;
+}
+
+Observation observation_of(const Message& m, int64_t now) {
+  const bool is_crash = has_reason(m, std::array{Reason::kCrashing, Reason::kRestarted});
+  const bool has_ended = m.type == Message::Type::kResolved;
+  // A Problem stays critical once it has been, but a workload may serve again.
+  const bool is_outage =
+      role_of(m) != Role::kWorkload || subscriptions::is_critical(m.kind, m.reason, m.impact);
+  return {.phase = phase_of(m),
+          .time = std::min(m.time_ns / std::nano::den, now),
+          .revision = static_cast<int64_t>(m.revision.value()),
+          .start = m.start_ns / std::nano::den,
+          .reason = is_crash || diagnosis::is_restart_reason(m.reason) ? "Restarts" : m.reason,
+          .is_critical = m.critical && is_outage,
+          .is_crash = is_crash && m.kind != "Node",
+          .has_several_crashes = m.impact.starts_with(subscriptions::kSeveralCrashes),
+          .cause = number_in(m.cause, "revision"),
+          .has_recovered = has_ended && m.ending == subscriptions::Ending::kRecovered,
+          .has_expired = has_ended && m.ending == subscriptions::Ending::kExpired};
+}
+
+// Whether people may have heard of the Problem from a sender that kept no memory.
+bool may_be_known(const Message& m) {
+  return !m.opens && phase_of(m) != Phase::kFailing && m.lull != Lull::kExpected &&
+         m.reason != diagnosis::name_of(Reason::kRestarted);
 }
 
 template <class T>
@@ -42,193 +82,236 @@ void lower_to(const T& value, std::optional<T>* least) {
 
 }  // namespace
 
-void Incidents::add(Message message, bus::Instant now, bus::Duration age) {
-  if (message.type == Message::Type::kLost) {
-    // Ends may be among what was lost, and then the next openings would look like repetitions.
-    for (auto& [key, incident] : incidents_) release(&incident);
-    incidents_.clear();
+struct Incidents::Group {
+  int told = 0;            // the members whose alarm stands
+  int64_t last_alarm = 0;  // among those
+  int64_t last_critical_alarm = 0;
+  int64_t outage = 0;      // the latest start of a critical failure of a workload or machine
+  int64_t outage_end = 0;  // far ahead while one goes on
+  int64_t failing = 0;     // the latest start of a failure that goes on, except of a machine
+  int64_t last_end = 0;    // the latest time at which an end is due
+
+  int64_t alarm_due(const Remembered& one, int64_t own) const {
+    const Incident& it = one.incident;
+    // Failing requests are news only if they outlast the outage that explains them.
+    if (it.told <= Told::kFlapping && one.role == Role::kSymptom && outage > it.began - kAftermath)
+      return std::max(own, std::clamp(outage_end + kGather, it.began + kCalmSeconds,
+                                      it.began + kMaxSymptomDelay));
+    // People know that the application is down, and that this part of it has failed before.
+    const bool is_known = last_critical_alarm > it.began - kRelapseSeconds && it.streak > 1;
+    if (it.told <= Told::kFlapping && is_known) return std::max(own, it.began + kCalmSeconds);
+    if (told == static_cast<int>(it.told != Told::kWell)) return own;
+    const int64_t limit = std::max(it.began + kMaxDelay, it.since + kLateEvent);
+    return std::max(own, std::min(last_alarm + kGather, limit));
   }
-  if (!is_of_problem(message)) return ready_.push_back(std::move(message));
-  Incident& incident = incidents_[subject_of(message)];
-  const bus::Instant at = now + (-age);
-  if (message.type == Message::Type::kResolved) return end(&incident, std::move(message), at, now);
-  if (incident.ended && at > *incident.ended + kCalm) {
-    release(&incident);
-    incident = {};
+
+  int64_t end_due(const Incident& it, int64_t own) const {
+    // Only an alarm that stands makes the last message untrue.
+    const int64_t limit = it.ended + (it.told == Told::kWell ? kRelapseSeconds : kCalmSeconds);
+    return std::max(own, failing > it.began - kAftermath ? limit : std::min(last_end, limit));
   }
-  open(&incident, std::move(message), at);
+};
+
+Incidents::Incidents(IncidentMemory memory, std::string salt, FailingSites has_failing_site,
+                     int64_t now)
+    : memory_(std::move(memory)),
+      salt_(std::move(salt)),
+      has_failing_site_(std::move(has_failing_site)),
+      started_(now) {}
+
+// ---- events ----
+
+void Incidents::add(Message message, int64_t now) {
+  if (is_of_problem(message)) return add_problem(std::move(message), now);
+  if (message.type == Message::Type::kLost) report_gap(now);
+  if (message.revision > memory_.forwarded || message.type == Message::Type::kLost)
+    ready_.push_back(std::move(message));
 }
 
-bool Incidents::follows_loss(const Message& message, bus::Instant at) const {
-  using enum diagnosis::Reason;
+void Incidents::add_problem(Message message, int64_t now) {
+  const std::string subject = digest_of(salt_, subject_of(message));
+  auto [entry, is_new] = memory_.subjects.try_emplace(subject);
+  Remembered& one = entry->second;
+  Incident& incident = one.incident;
+  Observation seen = observation_of(message, now);
+  if (seen.revision < incident.revision) return;
+  if (seen.revision > incident.revision) {
+    const bool stands = incident.phase == Phase::kFailing || incident.told != Told::kWell;
+    if (is_new || (!stands && seen.phase != Phase::kEnded)) join_group(message, seen.time, &one);
+    if (is_new && may_be_known(message)) {
+      Observation opening = seen;
+      opening.phase = Phase::kFailing;
+      opening.has_expired = false;
+      incident.observe(opening);
+      incident.told = Told::kWarning;
+    }
+    seen.is_echo = is_echo(one);
+    incident.observe(seen);
+    // The message about the outage has said it all.
+    if (one.role == Role::kSymptom && incident.is_echo) incident.owed = Incident::Owed::kNothing;
+  }
+  // Several Problems open together when a machine is lost, and when their time of grace ends.
+  const bool has_company =
+      message.reason == diagnosis::name_of(Reason::kNodeLost) && one.role != Role::kMachine;
+  const bool waits = has_company || now - seen.time > kLateEvent ||
+                     (!message.opens && seen.time - seen.start > kGather);
+  latest_[subject] = {std::move(message), waits ? now + kInFlight : 0};
+}
+
+void Incidents::join_group(const Message& message, int64_t time, Remembered* one) const {
+  using enum Reason;
   constexpr std::array kConsequences{
-      kNodeLost,     kUnschedulable, kVolumeMissing, kCannotStart,  kCrashing,
-      kProbeFailing, kPodFailed,     kDeletionStuck, kNoBackends,   kRequestsFailing,
-      kRequestsSlow, kNotReady,      kCallsFailing,  kStandbyAtRisk};
-  auto has_reason = [&](auto reason) { return diagnosis::name_of(reason) == message.reason; };
-  return loss_changed_ && at < *loss_changed_ + kAftermath && message.kind != "Node" &&
-         std::ranges::any_of(kConsequences, has_reason);
+      kUnschedulable, kVolumeMissing, kCannotStart,   kCrashing,     kRestarted,
+      kProbeFailing,  kPodFailed,     kDeletionStuck, kNoBackends,   kRequestsFailing,
+      kRequestsSlow,  kNotReady,      kCallsFailing,  kStandbyAtRisk};
+  auto is_fresh_loss = [&](const auto& entry) {
+    const auto& [subject, other] = entry;
+    const Incident& it = other.incident;
+    return other.role == Role::kMachine && (it.phase == Phase::kFailing || it.ended >= it.since) &&
+           time < it.since + kAftermath;
+  };
+  one->role = role_of(message);
+  const bool follows_loss =
+      one->role == Role::kMachine || has_reason(message, std::array{kNodeLost}) ||
+      (has_reason(message, kConsequences) && std::ranges::any_of(memory_.subjects, is_fresh_loss));
+  one->group = follows_loss ? kMachines : digest_of(salt_, message.ns);
 }
 
-// The Problems of a lost machine's workloads open only some time after its own.
-bool Incidents::precedes_fresh_loss(const Incident& incident, bus::Instant now) const {
-  return lost_at_ && now < *lost_at_ + kFirstDigest && !incident.of_node &&
-         incident.ended <= lost_at_;
+bool Incidents::is_echo(const Remembered& one) const {
+  return one.role != Role::kMachine &&
+         std::ranges::any_of(memory_.subjects, [&](const auto& entry) {
+           const auto& [subject, other] = entry;
+           const Incident& it = other.incident;
+           return &other != &one && other.group == one.group && it.is_critical &&
+                  (it.phase == Phase::kFailing || it.told != Told::kWell);
+         });
 }
 
-bool Incidents::echoes_outage(const Message& message) const {
-  if (message.reason != diagnosis::name_of(diagnosis::Reason::kRequestsFailing)) return false;
-  const std::string prefix = message.ns + "/";
-  for (auto at = incidents_.lower_bound(prefix);
-       at != incidents_.end() && at->first.starts_with(prefix); ++at) {
-    if (at->second.of_workload && at->second.critical && !at->second.ended) return true;
-  }
-  return false;
+// Ends may be among what was lost, and then the next openings would look like repetitions.
+void Incidents::report_gap(int64_t now) {
+  for (const Scheduled& one : schedule(now))
+    ready_.push_back(report_for(*one.subject, one.own.news).message);
+  memory_.subjects.clear();
+  latest_.clear();
 }
 
-void Incidents::open(Incident* incident, Message message, bus::Instant at) {
-  const bool returns = std::exchange(incident->ended, std::nullopt).has_value();
-  if (returns || !incident->opened) incident->opened = at;
-  incident->ending.reset();
-  const bool follows = follows_loss(message, at);
-  const bool is_worse = message.critical && !std::exchange(incident->critical, true);
-  const bool has_new_reason = incident->reasons.insert(family_of(message.reason)).second;
-  const Revision cause(static_cast<uint64_t>(number_in(message.cause, "revision")));
-  const bool repeats =
-      returns && !has_new_reason && incident->recovery && cause < incident->recovery;
-
-  incident->of_node = message.kind == "Node";
-  incident->of_workload = message.api_version == "apps/v1" || message.kind == "Pod";
-  incident->of_loss = follows || is_loss(message) || (incident->of_loss && !returns);
-  Held opening{std::move(message), at};
-  if (is_loss(opening.message) && !follows) {
-    // Without the node's own Problem, those of the workloads make the first message together.
-    loss_changed_ = lost_at_ = at;
-    if (!incident->of_node) opening.due = at + 3 * kInFlight;
-    if (digest_at_ <= at) digest_at_ = incident->of_node ? at + kFirstDigest : opening.due;
-  }
-  if (!follows && !incident->reported && echoes_outage(opening.message)) {
-    opening.due = at + kLasting;
-    opening.only_if_lasting = true;
-  } else if (repeats && !follows && !std::exchange(incident->flapping, true)) {
-    opening.message.sentence.replace_first("Flapping: ")
-        .words(
-            ". It comes and goes. The next message follows if it lasts, or after 10 calm minutes");
-  } else if (repeats && incident->reported && !is_worse) {
-    opening.due = at + std::clamp(2 * incident->longest, kLasting, kCalm / 2);
-    opening.only_if_lasting = true;
-  } else if (follows) {
-    if (incident->reported && !is_worse) return;
-    if (digest_at_ <= at) digest_at_ = at + kLaterDigest;
-    opening.due = digest_at_;
-    opening.only_if_lasting = true;
-  } else if (!returns && incident->reported && !is_worse && !has_new_reason) {
-    return;
-  }
-  // An opening that is still to be sent, as while the target is down, is never postponed.
-  if (incident->opening) {
-    if (repeats && opening.only_if_lasting) return;
-    opening.due = std::min(opening.due, incident->opening->due);
-    opening.only_if_lasting = opening.only_if_lasting && incident->opening->only_if_lasting;
-  }
-  incident->opening = std::move(opening);
+void Incidents::forget(int64_t now) {
+  std::erase_if(memory_.subjects,
+                [&](const auto& one) { return one.second.incident.is_over(now); });
+  std::erase_if(latest_, [&](const auto& one) {
+    const auto known = memory_.subjects.find(one.first);
+    return known == memory_.subjects.end() || !known->second.incident.next();
+  });
 }
 
-void Incidents::end(Incident* incident, Message message, bus::Instant at, bus::Instant now) {
-  if (!incident->opened) {
-    // It opened before this process began to follow.
-    incident->opened = at;
-    incident->reported = true;
-    incident->reasons.insert(family_of(message.reason));
-    incident->of_loss = is_loss(message);
-  }
-  if (incident->of_loss && message.kind == "Node") loss_changed_ = at;
-  incident->ended = at;
-  incident->longest = std::max(incident->longest, at - *incident->opened);
-  const bool recovered = message.ending == Ending::kRecovered;
-  incident->recovery = recovered ? message.revision : Revision();
-  if (incident->opening && incident->opening->only_if_lasting && at < incident->opening->due)
-    incident->opening.reset();
-  if (message.ending == Ending::kExpired || (!incident->reported && !incident->opening)) return;
-  incident->flapping = incident->flapping && recovered;
-  const bus::Instant earliest = incident->flapping ? at + kCalm : at;
-  incident->ending = Held{std::move(message), std::max(earliest, now + kInFlight)};
-}
+// ---- messages ----
 
-void Incidents::release(Incident* incident) {
-  for (std::optional<Held>* held : {&incident->opening, &incident->ending}) {
-    if (*held) ready_.push_back(std::move((*held)->message));
-    held->reset();
-  }
-}
-
-// Returns when the ends that belong to a machine's loss are reported; nullopt if there are none.
-std::optional<bus::Instant> Incidents::end_of_loss() const {
-  std::optional<bus::Instant> first, last;
-  bool still_fails = false;
-  for (const auto& [key, incident] : incidents_) {
-    if (!incident.of_loss) continue;
-    still_fails = still_fails || (!incident.ended && !incident.of_node);
-    if (!incident.ending || incident.flapping) continue;
-    lower_to(incident.ending->due, &first);
-    last = std::max(last, std::optional(incident.ending->due));
-  }
-  if (!first || !last) return std::nullopt;
-  return still_fails ? *first + kMaxSettle : std::min(*last + kSettle, *first + kMaxSettle);
-}
-
-std::optional<bus::Instant> Incidents::next_due() const {
-  if (!ready_.empty()) return bus::Instant();
-  std::optional<bus::Instant> out = end_of_loss();
-  for (const auto& [key, incident] : incidents_) {
-    if (incident.opening) lower_to(incident.opening->due, &out);
-    if (incident.ending && (!incident.of_loss || incident.flapping))
-      lower_to(incident.ending->due, &out);
+std::map<std::string, Incidents::Group> Incidents::groups() const {
+  std::map<std::string, Group> out;
+  for (const auto& [subject, one] : memory_.subjects) {
+    const Incident& it = one.incident;
+    const bool stands = it.told != Told::kWell, fails = it.phase == Phase::kFailing;
+    Group& group = out[one.group];
+    group.told += static_cast<int>(stands);
+    if (it.told == Told::kCritical)
+      group.last_critical_alarm = std::max(group.last_critical_alarm, it.told_at);
+    if (stands) group.last_alarm = std::max(group.last_alarm, it.told_at);
+    if ((stands || fails) && it.is_critical && one.role <= Role::kWorkload) {
+      group.outage = std::max(group.outage, it.began);
+      group.outage_end =
+          std::max(group.outage_end, fails ? it.began + 2 * kMaxSymptomDelay : it.ended);
+    }
+    if (fails && one.role != Role::kMachine) group.failing = std::max(group.failing, it.began);
+    // The Problems of a lost machine's workloads open only some time after its own.
+    if (fails && one.role == Role::kMachine)
+      group.last_end = std::max(group.last_end, it.began + kGather);
+    if (const auto next = it.next(); next && next->news == News::kEnd)
+      group.last_end = std::max(group.last_end, next->due);
   }
   return out;
 }
 
-void Incidents::doubt_recoveries(const std::function<bool(const std::string&)>& fails,
-                                 bus::Instant now) {
-  constexpr std::chrono::seconds kNextCheck{5};
-  for (auto& [key, incident] : incidents_) {
-    std::optional<Held>& ending = incident.ending;
-    if (!ending || ending->due > now || !incident.recovery) continue;
-    if (!precedes_fresh_loss(incident, now) && !fails(ending->message.ns)) continue;
-    ending->doubted = ending->doubted.value_or(now);
+std::vector<Incidents::Scheduled> Incidents::schedule(int64_t now) const {
+  const std::map<std::string, Group> all = groups();
+  std::vector<Scheduled> out;
+  for (const auto& [subject, latest] : latest_) {
+    const Remembered& one = memory_.subjects.at(subject);
+    std::optional<Incident::Next> own = one.incident.next();
+    if (!own) continue;
+    const bool alarms = is_alarm(own->news);
+    if (alarms && own->due < started_ - kLateEvent) own->due = started_ + kStaleAlarm;
+    if (!alarms && one.incident.since < started_ - kInFlight)
+      own->due = std::max(own->due, started_ + kStaleEnd);
+    own->due = std::max(own->due, latest.not_before);
+    const bool site_fails = has_failing_site_ && has_failing_site_(latest.message.ns);
+    // The Problem of a route outlasts its fault, so only visitors can show that a failure lasts.
+    if (alarms && one.role == Role::kSymptom && own->due > one.incident.since + kLateEvent)
+      own->due =
+          std::max(own->due, site_fails ? one.incident.began + kGather
+                                        : std::clamp(now + kInFlight, one.incident.began + kGather,
+                                                     one.incident.began + kMaxDelay));
+    const Group& group = all.at(one.group);
+    int64_t due = alarms ? group.alarm_due(one, own->due) : group.end_due(one.incident, own->due);
     // Another site of the namespace may fail for good.
-    if (now < *ending->doubted + kMaxSettle) ending->due = now + kNextCheck;
+    if (!alarms && due <= now && site_fails)
+      due = std::min(now + kInFlight, one.incident.ended + kCalmSeconds);
+    out.push_back({&subject, *own, due});
+  }
+  return out;
+}
+
+Incidents::Report Incidents::report_for(const std::string& subject, News news) const {
+  const Incident& incident = memory_.subjects.at(subject).incident;
+  return {worded(latest_.at(subject).message, news, incident), subject, news, incident};
+}
+
+// A message takes along what its group has held back, and the ends that are nearly due.
+std::vector<Incidents::Report> Incidents::due(int64_t now) const {
+  const std::vector<Scheduled> all = schedule(now);
+  auto kind_of = [&](const Scheduled& one) {
+    return std::pair(memory_.subjects.at(*one.subject).group, is_alarm(one.own.news));
+  };
+  std::set<std::pair<std::string, bool>> leaving;
+  for (const Scheduled& one : all) {
+    if (one.due <= now) leaving.insert(kind_of(one));
+  }
+  std::vector<Report> out;
+  for (const Message& message : ready_) out.push_back({message});
+  for (const Scheduled& one : all) {
+    const int64_t lead = one.own.news == News::kEnd ? kGather : kLateEvent;
+
+    if (leaving.contains(kind_of(one)) && one.own.due <= now + (is_alarm(one.own.news) ? 0 : lead))
+      out.push_back(report_for(*one.subject, one.own.news));
+  }
+  std::ranges::stable_sort(out, {}, [](const Report& one) { return one.message.revision; });
+  return out;
+}
+
+void Incidents::note_sent(const Report& report, int64_t now) {
+  if (report.subject.empty()) {
+    const auto sent = std::ranges::find(ready_, report.message.id, &Message::id);
+    if (sent != ready_.end()) ready_.erase(sent);
+    memory_.forwarded = report.message.revision;
+  } else if (auto one = memory_.subjects.find(report.subject); one != memory_.subjects.end()) {
+    one->second.incident.note_sent(report.news, report.then, now);
   }
 }
 
-std::vector<Message> Incidents::take_due(bus::Instant now) {
-  const auto settled = end_of_loss();
-  for (auto& [key, incident] : incidents_) {
-    const bool waits = incident.of_loss && !incident.flapping && settled > now;
-    if (incident.ending && incident.ending->due <= now && !waits) {
-      release(&incident);
-      incident.reported = false;
-    } else if (incident.opening && incident.opening->due <= now) {
-      ready_.push_back(std::move(incident.opening->message));
-      incident.opening.reset();
-      incident.reported = true;
-    }
-  }
-  std::erase_if(incidents_, [&](const auto& entry) {
-    const Incident& incident = entry.second;
-    return incident.ended && *incident.ended + kCalm <= now && !incident.opening &&
-           !incident.ending;
-  });
-  std::ranges::stable_sort(ready_, {}, &Message::revision);
-  return std::exchange(ready_, {});
+std::optional<int64_t> Incidents::next_due(int64_t now) const {
+  if (!ready_.empty()) return now;
+  std::optional<int64_t> out;
+  for (const Scheduled& one : schedule(now)) lower_to(one.due, &out);
+  return out;
 }
 
+// A summary can wait for a day. If the sender changes meanwhile, it waits for the next failure.
 std::optional<Revision> Incidents::first_held() const {
   std::optional<Revision> out;
   for (const Message& message : ready_) lower_to(message.revision, &out);
-  for (const auto& [key, incident] : incidents_) {
-    if (incident.opening) lower_to(incident.opening->message.revision, &out);
-    if (incident.ending) lower_to(incident.ending->message.revision, &out);
+  for (const auto& [subject, one] : memory_.subjects) {
+    const Incident& it = one.incident;
+    const bool is_summary = it.phase != Phase::kFailing && it.owed == Incident::Owed::kSummary;
+    if (it.next() && !is_summary) lower_to(Revision(static_cast<uint64_t>(it.revision)), &out);
   }
   return out;
 }

@@ -1,74 +1,76 @@
-// Decides when people get which message, so that one incident is one conversation. Pure.
+// Decides when people get which message. Each subject has an Incident; this class makes those of an
+// application, or of a machine's loss, one conversation. Pure; times are Unix seconds.
 //
-// - A Problem that returns soon after its end is reported once more, as flapping. After that, only
-//   an unusually long outage, a worse one and the final end are reported.
-// - A route's failing requests are part of the outage of a workload in its namespace, unless they
-//   last.
-// - The Problems that follow the loss of a machine are reported together, if they last. Their ends
-//   wait for each other.
-//
-// Invariant: no end is reported for a Problem that is known to be open again.
-// Invariant: each Problem that stays open is reported, and so is the end of each reported one.
+// Invariant: grouping delays no outage of a workload beyond 100 seconds from its start, unless that
+// has passed already, and no end beyond kCalmSeconds.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "bus/ports/clock.h"
+#include "services/bridge/sinks/incident_memory.h"
 #include "services/bridge/sinks/message.h"
 
 namespace kubus::bridge {
 
 class Incidents {
  public:
-  // Takes the messages in the order of their revisions. `age`: how long ago the change happened.
-  void add(Message message, bus::Instant now, bus::Duration age);
-  // Postpones the recoveries that are due in namespaces whose visitors get errors, and those that a
-  // machine's loss may just have outdated, each for a limited time. Call it before take_due().
-  void doubt_recoveries(const std::function<bool(const std::string& ns)>& fails, bus::Instant now);
-  // Removes and returns the messages that are due. They count as reported from then on.
-  std::vector<Message> take_due(bus::Instant now);
-  // Returns when take_due() will have something; nullopt if nothing is held back.
-  std::optional<bus::Instant> next_due() const;
-  // Returns the first revision whose message is held back. A new process must start before it.
+  struct Report {
+    Message message;
+    std::string subject = {};  // "" if it isn't about a Problem
+    News news = News::kProblem;
+    Incident then = {};
+  };
+  // Whether visitors of that namespace get errors right now. May be empty.
+  using FailingSites = std::function<bool(const std::string& ns)>;
+
+  // Continues the conversation of an earlier sender, whose events may arrive again. `salt` is the
+  // same for all senders of a Subscription.
+  Incidents(IncidentMemory memory, std::string salt, FailingSites has_failing_site, int64_t now);
+
+  // Takes the messages in the order of their revisions.
+  void add(Message message, int64_t now);
+  // Drops what is no longer needed.
+  void forget(int64_t now);
+  // Returns what is to be sent now. Nothing counts as reported before note_sent().
+  std::vector<Report> due(int64_t now) const;
+  void note_sent(const Report& report, int64_t now);
+  // Returns when due() may have something; nullopt if nothing is held back.
+  std::optional<int64_t> next_due(int64_t now) const;
+  // Returns the first revision that a new sender must read again.
   std::optional<Revision> first_held() const;
+  const IncidentMemory& memory() const { return memory_; }
 
  private:
-  struct Held {
+  struct Latest {
     Message message;
-    bus::Instant due;
-    bool only_if_lasting = false;  // an opening that is dropped if its Problem ends first
-    std::optional<bus::Instant> doubted = {};  // since when an ending has been postponed
+    int64_t not_before = 0;
   };
-  // The recent Problems of one subject.
-  struct Incident {
-    std::optional<Held> opening, ending;
-    std::optional<bus::Instant> opened, ended;  // the latest Problem is open until `ended` is set
-    Revision recovery;                          // of the latest end, if that was a recovery
-    bus::Duration longest{};
-    std::set<std::string> reasons;
-    bool reported = false;  // the last message that people got was an opening
-    bool critical = false, flapping = false;
-    bool of_loss = false, of_node = false, of_workload = false;
+  struct Scheduled {
+    const std::string* subject;
+    Incident::Next own;
+    int64_t due;
   };
+  struct Group;
 
-  void open(Incident* incident, Message message, bus::Instant at);
-  void end(Incident* incident, Message message, bus::Instant at, bus::Instant now);
-  void release(Incident* incident);
-  bool follows_loss(const Message& message, bus::Instant at) const;
-  bool precedes_fresh_loss(const Incident& incident, bus::Instant now) const;
-  bool echoes_outage(const Message& message) const;
-  std::optional<bus::Instant> end_of_loss() const;
+  void add_problem(Message message, int64_t now);
+  void join_group(const Message& message, int64_t time, Remembered* one) const;
+  bool is_echo(const Remembered& one) const;
+  void report_gap(int64_t now);
+  std::map<std::string, Group> groups() const;
+  std::vector<Scheduled> schedule(int64_t now) const;
+  Report report_for(const std::string& subject, News news) const;
 
-  std::map<std::string, Incident> incidents_;
-  std::vector<Message> ready_;
-  std::optional<bus::Instant> loss_changed_;  // when a machine was last lost, or returned
-  std::optional<bus::Instant> lost_at_;       // when one was last lost
-  bus::Instant digest_at_;                    // when its consequences are next reported
+  IncidentMemory memory_;
+  std::string salt_;
+  FailingSites has_failing_site_;
+  int64_t started_;
+  std::map<std::string, Latest> latest_;  // by subject; a new sender has only those that it needs
+  std::vector<Message> ready_;            // that wait for nothing but the target
 };
 
 }  // namespace kubus::bridge

@@ -51,6 +51,8 @@ void describe_problem(const kit::EventView& event, const Object& problem, Messag
   bool plausible = start && *start > 0 && *start <= m->time_ns / kSecondNs;
   m->start_ns = plausible ? *start * kSecondNs : m->time_ns;
   m->command = why_command(*m);
+  m->lull = subscriptions::lull_of(problem);
+  m->opens = m->type == Message::Type::kCreated;
   if (m->type == Message::Type::kDeleted) {
     m->type = Message::Type::kResolved;
     m->ending = subscriptions::ending_of(problem, text_of(event->actor()));
@@ -65,7 +67,7 @@ void describe_problem(const kit::EventView& event, const Object& problem, Messag
     m->command = fmt::format("kubus guard status -n {}", m->ns);
   if (m->kind == "Guard" && m->api_version == "kubus.io/v1")
     m->command = fmt::format("kubus describe guard/{} -n {}", for_shell(m->name), m->ns);
-  m->sentence.words(". Details: ").value(m->command);
+  m->sentence.words(kDetailsWords).value(m->command);
 }
 
 void describe_event_object(const Object& object, Message* m) {
@@ -91,15 +93,6 @@ void limit_changes(std::vector<FieldChange>* changes) {
         *value = json::string(clipped_to_bytes((*value)->get_string(), kMaxChangeBytes));
     }
   }
-}
-
-// Returns "deployment/web" for its Pod. A ReplicaSet's name ends with the hash of its template.
-std::string application_of(const Object& pod) {
-  ObjectKey key = diagnosis::owner_key(pod).value_or(pod.key());
-  std::string hash = fmt::format("-{}", pod.label("pod-template-hash").value_or(""));
-  if (key.kind->builtin_name() == "ReplicaSet" && key.name.ends_with(hash))
-    return "deployment/" + key.name.substr(0, key.name.size() - hash.size());
-  return fmt::format("{}/{}", key.kind->singular, key.name);
 }
 
 }  // namespace
@@ -129,7 +122,7 @@ void add_applications(const std::vector<Object>& pods, Message* message) {
     bool stateless = std::ranges::all_of(array_in(spec, "volumes"), [](const json::value& volume) {
       return object_in(volume, "persistentVolumeClaim").empty();
     });
-    applications.emplace(stateless, pod.ns(), application_of(pod));
+    applications.emplace(stateless, pod.ns(), diagnosis::application_of(pod));
   }
   Sentence& out = message->sentence;
   size_t shown = 0;

@@ -14,6 +14,9 @@ namespace kubus::bridge {
 
 using inquiry::Sentence;
 
+// These lead to the command in a message about a Problem.
+inline constexpr std::string_view kDetailsWords = ". Details: ";
+
 struct Message {
   enum class Type : uint8_t { kCreated, kChanged, kDeleted, kOpened, kResolved, kLost, kTest };
 
@@ -34,6 +37,8 @@ struct Message {
   std::string dashboard, link;                                       // set by add_link()
   std::optional<kit::EventView> event;                               // not for kLost and kTest
   subscriptions::Ending ending = subscriptions::Ending::kRecovered;  // only for kResolved
+  subscriptions::Lull lull = subscriptions::Lull::kNone;
+  bool opens = false;     // the event has created its Problem
   bool critical = false;  // only with spec.explain or TargetContext::escalates
 
   // Only for a Problem, and only with spec.explain.

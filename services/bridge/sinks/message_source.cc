@@ -108,8 +108,9 @@ std::optional<std::string> MessageSource::encode(const kit::EventView& event) co
   if (event->type() == wire::EventType::Modified && subscriptions::is_problem(event.kind())) {
     bool worsens = turns_into_outage(event) ||
                    (context_.escalates && changes(event, subscriptions::kCriticalPath));
-    if (changes(event, subscriptions::kEndingPath) || (context_.filter.changed.empty() && !worsens))
-      return std::nullopt;
+    // An Incident follows the present condition.
+    bool matters = worsens || context_.groups || !context_.filter.changed.empty();
+    if (changes(event, subscriptions::kEndingPath) || !matters) return std::nullopt;
   }
   return std::string(as_text(event.payload().view()));
 }

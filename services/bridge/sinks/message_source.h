@@ -21,8 +21,8 @@ class MessageSource {
     if (context.explain) explainer_.emplace(context);
   }
 
-  // Implements Sink::encode. Changes of an open Problem have no message, unless the filter asks for
-  // changed fields.
+  // Implements Sink::encode. Changes of an open Problem have no message, unless it gets worse, the
+  // filter asks for changed fields, or the target groups.
   std::optional<std::string> encode(const kit::EventView& event) const;
   // Returns a message for each item. Only the first `detailed` get old values and causes.
   void read(const Items& items, size_t detailed, Done done);

@@ -29,15 +29,6 @@ Outcome outcome_of_status(int status) {
   return std::ranges::count(kRefusals, status) > 0 ? Outcome::kRefused : Outcome::kFailed;
 }
 
-// The type text/html alone proves nothing: Flask and Express give it to a plain "ok".
-bool is_web_page(const ClientAnswer& answer) {
-  constexpr std::string_view kBlanksAndByteOrderMark = " \t\r\n\xEF\xBB\xBF";
-  const std::string text = to_lower(trimmed(answer.body, kBlanksAndByteOrderMark));
-  if (text.starts_with("<!doctype html") || (text.starts_with('<') && text.contains("<html")))
-    return true;
-  return to_lower(answer.header("content-type")).contains("html") && text.contains('<');
-}
-
 uint64_t take_varint(std::string_view* bytes) {
   uint64_t value = 0;
   for (int shift = 0; shift < 64 && !bytes->empty(); shift += 7) {
@@ -138,6 +129,15 @@ Receipt receipt_of_mail(const ClientAnswer& answer) {
 }
 
 }  // namespace
+
+// The type text/html alone proves nothing: Flask and Express give it to a plain "ok".
+bool is_web_page(const ClientAnswer& answer) {
+  constexpr std::string_view kBlanksAndByteOrderMark = " \t\r\n\xEF\xBB\xBF";
+  const std::string text = to_lower(trimmed(answer.body, kBlanksAndByteOrderMark));
+  if (text.starts_with("<!doctype html") || (text.starts_with('<') && text.contains("<html")))
+    return true;
+  return to_lower(answer.header("content-type")).contains("html") && text.contains('<');
+}
 
 Receipt receipt_of(Type type, size_t count, const Result<ClientAnswer>& answer, bool may_quote) {
   constexpr size_t kMaxQuoteBytes = 200;

@@ -32,6 +32,8 @@ struct Receipt {
   bool is_refusal() const { return outcome == Outcome::kRefused || outcome == Outcome::kTooLarge; }
 };
 
+bool is_web_page(const ClientAnswer& answer);
+
 // `count` is the number of messages in the request. `why` quotes the answer only if `may_quote` is
 // set and the answer isn't from inside the cluster.
 Receipt receipt_of(targets::Type type, size_t count, const Result<ClientAnswer>& answer,

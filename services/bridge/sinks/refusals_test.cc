@@ -54,6 +54,7 @@ struct RefusalsTest : ::testing::Test {
     context.http = make_client;
     context.mail = make_client;
     context.groups = groups;
+    context.memory = memory;
     context.on_trouble = [] {};
     context.wake = [this] { route->wake(); };
     context.vouch = [](const std::function<void(Status)>& done) { done({}); };
@@ -94,6 +95,7 @@ struct RefusalsTest : ::testing::Test {
   ScriptedClient::Script script;
   std::string accepted;
   bool groups = false;
+  boost::json::object memory;
   TargetSink* sink = nullptr;
   std::optional<Route> route;
 };
@@ -106,6 +108,13 @@ TEST_F(RefusalsTest, AMessageWaitsWhileAPageAnswersInPlaceOfTheChat) {
   refuse([](const std::string&) { return 0; });
   c.world.run_for(minutes(1));
   EXPECT_THAT(accepted, HasSubstr("first"));
+}
+
+TEST_F(RefusalsTest, OnlyTheSampleOfAHeartbeatFailsAtAMonitorThatAnswersWithAPage) {
+  script = [](const HttpPost&) { return ClientAnswer{200, {}, "<html>Thanks</html>"}; };
+  start("Heartbeat", "https://monitor.example/x");
+  EXPECT_EQ(sink->trouble(), "");
+  EXPECT_THAT(sample_error(), HasSubstr("web page"));
 }
 
 TEST_F(RefusalsTest, AHeartbeatFailsIfTheMonitorLacksTheCheck) {
@@ -223,6 +232,19 @@ TEST_F(MailTest, ARestartLosesNothingForAFullMailbox) {
   EXPECT_LT(sessions, 100);
   EXPECT_LT(route->position(), first);
   replies[1] = 250;
+  restart();
+  EXPECT_EQ(names(1), "before a b ");
+}
+
+TEST_F(MailTest, ARestartLosesNothingForAFullMailboxWithGrouping) {
+  groups = true;
+  restart();
+  create("before");
+  replies[1] = 552;
+  create("a");
+  create("b", minutes(20));
+  replies[1] = 250;
+  memory = sink->memory();
   restart();
   EXPECT_EQ(names(1), "before a b ");
 }

@@ -48,6 +48,7 @@ struct TargetContext {
 
   Severity severity = Severity::kInfo;  // the lowest that is sent
   bool groups = false;                  // see incidents.h; only people's targets do it
+  boost::json::object memory = {};      // for that, from TargetSink::memory() of an earlier sink
   // A Problem gets another message when it becomes critical, which includes failing requests. Set
   // by make_target(), unless the Subscription uses only what 0.3.0 had.
   bool escalates = false;
@@ -70,6 +71,8 @@ class TargetSink : public Sink {
   virtual void announce(Message message, std::function<void(Status)> done) = 0;
   // Returns why the sink's work between deliveries fails; "" if it doesn't.
   virtual std::string trouble() const { return ""; }
+  // Returns what a successor needs, which starts at the route's position; empty if nothing.
+  virtual boost::json::object memory() const { return {}; }
 };
 
 // `target` is spec.target; `secret` is empty if it names none. Returns kInvalid with a message for

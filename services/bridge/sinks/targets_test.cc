@@ -77,12 +77,14 @@ struct TargetsTest : ::testing::Test {
     context.dashboard = dashboard;
     context.explain = explain;
     context.groups = groups;
+    context.memory = memory;
     context.severity = severity;
     context.wake = [this] { route->wake(); };
     context.source = "/kubus/c";
     return make_target(std::move(context), json::parse(target), secret);
   }
   void start(const char* target, const SecretData& secret = {}) {
+    if (route) memory = static_cast<const TargetSink&>(route->sink()).memory();
     route.reset();
     auto sink = make(target, secret);
     ASSERT_TRUE(sink.ok()) << sink.error().message;
@@ -117,6 +119,7 @@ struct TargetsTest : ::testing::Test {
   bool explain = false, groups = false;
   Severity severity = Severity::kInfo;
   std::string dashboard;
+  json::object memory;
   std::optional<Route> route;
 };
 
@@ -155,7 +158,7 @@ TEST_F(TargetsTest, AnEndThatIsHeldBackOutlastsARestartAndAFailingTarget) {
   EXPECT_THAT(string_in(receiver.body(2), "text"), StartsWith("🔴 Flapping: `deployment/web`"));
   receiver.answer.status = 500;
   start(kSlack);
-  c.world.run_for(seconds(60));
+  c.world.run_for(seconds(300));
   EXPECT_NE(route->trouble(), "");
   receiver.answer.status = 200;
   c.world.run_for(seconds(900));

@@ -78,6 +78,7 @@ json::array ready_condition(const json::object& before, std::string_view state,
 json::object without_progress(json::object status) {
   for (const char* field : {"position", "lag", "lastDeliveryTime", "lastErrorTime"})
     status.erase(field);
+  if (!object_in(status, "memory").empty()) make_object(status, "memory").erase("forwarded");
   return status;
 }
 
@@ -133,7 +134,10 @@ class Runner::Gate final : public Sink {
             }
             if (!delivery.skipped.empty()) runner.failure_ = delivery.skipped;
             if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
-            runner.report_within(kReportProgress);
+            // A successor would repeat a message to people until the status has it.
+            const bool is_urgent =
+                delivery.sent && delivery.problem && runner.status_.contains("memory");
+            runner.report_within(is_urgent ? bus::Duration() : kReportProgress);
             done(delivery);
           });
         }));
@@ -152,6 +156,7 @@ Runner::Runner(Shared& shared, Object subscription)
   if (!position_ && object_.field("spec.since").value_or("").empty())
     position_ = object_.revision();
   test_ = object_in(status_, "test");
+  memory_ = object_in(status_, "memory");
   status_.erase("writer");
   check({});
   catch_up_later();
@@ -239,6 +244,7 @@ void Runner::add_alerting(const json::object& spec, const subscriptions::Filter&
                           TargetContext* context) {
   context->severity = severity_named(text_in(spec, "severity"));
   context->groups = flag_in(spec, "group") && filter.has_whole_problems();
+  context->memory = memory_;
   context->sees_problems_in = [filter](std::string_view ns) { return filter.has_problems_of(ns); };
   if (context->groups) {
     if (!shared_.failing_sites)
@@ -316,6 +322,7 @@ void Runner::drop_earlier_failure_later() {
 
 void Runner::stop_route() {
   if (route_) position_ = route_->position();
+  if (route_) memory_ = sink_->memory();
   route_.reset();
   sink_ = nullptr;
   secret_.clear();
@@ -394,6 +401,11 @@ json::object Runner::next_status() const {
   if (route_) out["target"] = sink_->target();
   if (delivered_at_ != 0) out["lastDeliveryTime"] = codec::format_time(delivered_at_);
   if (!test_.empty()) out["test"] = test_;
+  // It holds only together with the position.
+  const json::object memory = route_ ? sink_->memory() : memory_;
+  if (!memory.empty() || out.contains("memory"))
+    out["memory"] = memory.empty() ? json::value() : json::value(memory);
+  if (store_lacks_memory_) out.erase("memory");
   // Changes that were passed over move the position too, but they are no reason for a write.
   if (position_due_ || out != status_)
     out["position"] = static_cast<int64_t>((route_ ? route_->position() : position_).value());
@@ -433,6 +445,10 @@ void Runner::report() {
       object_.key(), json::serialize(json::object{{"status", next}}), std::move(options),
       lifetime_.bind([this, next](const Result<Object>& written) {
         writing_ = false;
+        store_lacks_memory_ =
+            !written && next.contains("memory") &&
+            (written.error().code == Code::kInvalid || written.error().code == Code::kBadRequest);
+        if (store_lacks_memory_) return report();
         if (written) {
           status_ = next;
           return;

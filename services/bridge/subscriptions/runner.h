@@ -79,12 +79,14 @@ class Runner : private Positions {
   SecretData secret_;            // that the sink was created with
   // Why there is no route: the state and its error. Empty before the first check.
   std::string blocked_, blocked_by_;
-  std::string failure_;          // of a delivery since the last report
-  std::string sample_failure_;   // until the target accepts something
-  std::string earlier_failure_;  // of the route before, until this one has tried the target
-  boost::json::object status_;   // as last written
-  boost::json::object test_;     // the latest result
-  int64_t delivered_at_ = 0;     // unix seconds; 0: not by this runner
+  std::string failure_;              // of a delivery since the last report
+  std::string sample_failure_;       // until the target accepts something
+  std::string earlier_failure_;      // of the route before, until this one has tried the target
+  boost::json::object status_;       // as last written
+  boost::json::object test_;         // the latest result
+  boost::json::object memory_;       // of the sink, while there is no route
+  bool store_lacks_memory_ = false;  // it has just refused that field, as one of 0.4.0 does
+  int64_t delivered_at_ = 0;         // unix seconds; 0: not by this runner
   bool testing_ = false, writing_ = false;
   bool position_due_ = false;  // write the position even if nothing else changed
   bus::Instant report_at_;

@@ -4,6 +4,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/problems.h"
 
 namespace kubus::bridge {
 namespace {
@@ -46,7 +47,7 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
               }),
       election_(
           ports, client,
-          {.lease = "kubus-subscriptions",
+          {.lease = subscriptions::kSenderLease,
            .identity = options.identity,
            .ttl = options.lease_ttl,
            .renew = options.lease_ttl / 3,

@@ -5085,6 +5085,37 @@ type SubscriptionImpersonator struct {
 	Credential *WriterCredential `json:"credential,omitempty" fb:"3"`
 }
 
+type SubscriptionIncident struct {
+	Subject    string `json:"subject,omitempty" fb:"0"`
+	Group      string `json:"group,omitempty" fb:"1"`
+	Role       string `json:"role,omitempty" fb:"2"`
+	Phase      string `json:"phase,omitempty" fb:"3"`
+	Critical   bool   `json:"critical,omitempty" fb:"4"`
+	Reason     string `json:"reason,omitempty" fb:"5"`
+	Since      int64  `json:"since,omitempty" fb:"6"`
+	Revision   int64  `json:"revision,omitempty" fb:"7"`
+	Began      int64  `json:"began,omitempty" fb:"8"`
+	Ended      int64  `json:"ended,omitempty" fb:"9"`
+	Recovery   int64  `json:"recovery,omitempty" fb:"10"`
+	Streak     int64  `json:"streak,omitempty" fb:"11"`
+	Relapse    bool   `json:"relapse,omitempty" fb:"12"`
+	Echo       bool   `json:"echo,omitempty" fb:"13"`
+	First      int64  `json:"first,omitempty" fb:"14"`
+	Failures   int64  `json:"failures,omitempty" fb:"15"`
+	Crashed    int64  `json:"crashed,omitempty" fb:"16"`
+	Crashes    int64  `json:"crashes,omitempty" fb:"17"`
+	Told       string `json:"told,omitempty" fb:"18"`
+	ToldReason string `json:"toldReason,omitempty" fb:"19"`
+	ToldAt     int64  `json:"toldAt,omitempty" fb:"20"`
+	Alarms     int64  `json:"alarms,omitempty" fb:"21"`
+	Owed       string `json:"owed,omitempty" fb:"22"`
+}
+
+type SubscriptionMemory struct {
+	Forwarded int64                  `json:"forwarded,omitempty" fb:"0"`
+	Incidents []SubscriptionIncident `json:"incidents,omitempty" fb:"1"`
+}
+
 type SubscriptionSpec struct {
 	Kinds      []string            `json:"kinds,omitempty" fb:"0"`
 	Namespaces []string            `json:"namespaces,omitempty" fb:"1"`
@@ -5114,6 +5145,7 @@ type SubscriptionStatus struct {
 	ObservedGeneration int64               `json:"observedGeneration,omitempty" fb:"9"`
 	Test               *SubscriptionTest   `json:"test,omitempty" fb:"10"`
 	Conditions         []Condition         `json:"conditions,omitempty" fb:"11"`
+	Memory             *SubscriptionMemory `json:"memory,omitempty" fb:"12"`
 }
 
 type SubscriptionTarget struct {

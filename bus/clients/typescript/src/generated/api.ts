@@ -669,8 +669,10 @@ export interface StorageVersionMigrationSpec { resource: GroupResource }
 export interface StorageVersionMigrationStatus { conditions?: Array<Condition>; resourceVersion?: string }
 export interface Subscription { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SubscriptionSpec; status: SubscriptionStatus }
 export interface SubscriptionImpersonator { name?: string; groups?: Array<string>; uid?: string; credential?: WriterCredential }
+export interface SubscriptionIncident { subject?: string; group?: string; role?: string; phase?: string; critical?: boolean; reason?: string; since?: number; revision?: number; began?: number; ended?: number; recovery?: number; streak?: number; relapse?: boolean; echo?: boolean; first?: number; failures?: number; crashed?: number; crashes?: number; told?: string; toldReason?: string; toldAt?: number; alarms?: number; owed?: string }
+export interface SubscriptionMemory { forwarded?: number; incidents?: Array<SubscriptionIncident> }
 export interface SubscriptionSpec { kinds?: Array<string>; namespaces?: Array<string>; names?: Array<string>; labels?: string; changed?: Array<string>; where?: Array<string>; only?: Array<string>; by?: string; target?: SubscriptionTarget; explain?: boolean; severity?: string; group?: boolean; since?: string }
-export interface SubscriptionStatus { writer?: SubscriptionWriter; position?: number; lag?: number; state?: string; error?: string; lastError?: string; lastErrorTime?: string; lastDeliveryTime?: string; target?: string; observedGeneration?: number; test?: SubscriptionTest; conditions?: Array<Condition> }
+export interface SubscriptionStatus { writer?: SubscriptionWriter; position?: number; lag?: number; state?: string; error?: string; lastError?: string; lastErrorTime?: string; lastDeliveryTime?: string; target?: string; observedGeneration?: number; test?: SubscriptionTest; conditions?: Array<Condition>; memory?: SubscriptionMemory }
 export interface SubscriptionTarget { type?: string; url?: string; secretName?: string; headers?: Record<string, string>; template?: string; labels?: Record<string, string>; subject?: string; batch?: number; intervalSeconds?: number }
 export interface SubscriptionTest { id?: string; error?: string }
 export interface SubscriptionWriter { name?: string; groups?: Array<string>; actor?: boolean; uid?: string; impersonator?: SubscriptionImpersonator; credential?: WriterCredential }
@@ -1347,8 +1349,10 @@ export const layouts = {
   StorageVersionMigrationStatus: '0:conditions:*Condition 1:resourceVersion:string',
   Subscription: '0:metadata:ObjectMeta:0 1:spec:SubscriptionSpec:0 2:status:SubscriptionStatus:0',
   SubscriptionImpersonator: '0:name:string 1:groups:*string 2:uid:string 3:credential:WriterCredential',
+  SubscriptionIncident: '0:subject:string 1:group:string 2:role:string 3:phase:string 4:critical:bool 5:reason:string 6:since:i64 7:revision:i64 8:began:i64 9:ended:i64 10:recovery:i64 11:streak:i64 12:relapse:bool 13:echo:bool 14:first:i64 15:failures:i64 16:crashed:i64 17:crashes:i64 18:told:string 19:toldReason:string 20:toldAt:i64 21:alarms:i64 22:owed:string',
+  SubscriptionMemory: '0:forwarded:i64 1:incidents:*SubscriptionIncident',
   SubscriptionSpec: '0:kinds:*string 1:namespaces:*string 2:names:*string 3:labels:string 4:changed:*string 5:where:*string 6:only:*string 7:by:string 8:target:SubscriptionTarget 9:explain:bool 10:severity:string 11:group:bool 12:since:string',
-  SubscriptionStatus: '0:writer:SubscriptionWriter 1:position:i64 2:lag:i64 3:state:string 4:error:string 5:lastError:string 6:lastErrorTime:time 7:lastDeliveryTime:time 8:target:string 9:observedGeneration:i64 10:test:SubscriptionTest 11:conditions:*Condition',
+  SubscriptionStatus: '0:writer:SubscriptionWriter 1:position:i64 2:lag:i64 3:state:string 4:error:string 5:lastError:string 6:lastErrorTime:time 7:lastDeliveryTime:time 8:target:string 9:observedGeneration:i64 10:test:SubscriptionTest 11:conditions:*Condition 12:memory:SubscriptionMemory',
   SubscriptionTarget: '0:type:string 1:url:string 2:secretName:string 3:headers:%string 4:template:string 5:labels:%string 6:subject:string 7:batch:i32 8:intervalSeconds:i32',
   SubscriptionTest: '0:id:string 1:error:string',
   SubscriptionWriter: '0:name:string 1:groups:*string 2:actor:bool 3:uid:string 4:impersonator:SubscriptionImpersonator 5:credential:WriterCredential',
