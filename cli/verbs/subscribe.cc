@@ -38,7 +38,7 @@ void declare(Options* options) {
   options->text("severity", "LEVEL",
                 "Only messages of at least this severity: warning or critical");
   options->text("group", "on|off",
-                "Report flapping and a lost machine as one incident (default: on for a new "
+                "Report incidents instead of each Problem (default: on for a new "
                 "Subscription to a chat or e-mail)");
   options->text("since", "POINT", "Start a new Subscription after this revision, time or age");
   add_target_options(options);
