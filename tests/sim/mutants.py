@@ -138,9 +138,9 @@ MUTANTS = [
     ("keeps calling a lasting outage flapping", "services/bridge/sinks/incident.cc", "alerts", 100,
      "return Next{News::kLasting, lasts};", "return std::nullopt;"),
     ("forgets the incidents when the sender changes", "services/bridge/subscriptions/runner.cc", "alerts", 100,
-     '  memory_ = object_in(status_, "memory");\n', ""),
+     'memory_ = object_in(status_, "memory");', "memory_ = {};"),
     ("takes a planned reboot for a failure", "services/controllers/problems/commands.cc", "alerts", 100,
-     "absence && absence->is_planned)", "absence && false)"),
+     "absence && absence->is_planned &&", "absence && false &&"),
     ("misses a failed run whose Job is gone", "services/history/diagnosis/workloads.cc", "alerts", 100,
      "if (!run || run->time < success ||", "if (!run || true || run->time < success ||"),
 ]

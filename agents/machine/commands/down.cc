@@ -48,8 +48,8 @@ Status run(const Command& call) {
   for (int number : {SIGINT, SIGHUP}) std::signal(number, SIG_IGN);
   pid_t pid = lock_owner(layout.lock());
   if (pid != 0) {
-    note_shutdown(layout.kubelet(), std::time(nullptr));
     if (Status s = stop_supervisor(pid); !s) return s;
+    note_shutdown(layout.kubelet(), std::time(nullptr));
   }
   Status services = stop_services(layout);
   Status node = stop_node(*config, layout);

@@ -53,7 +53,8 @@ class Grouped final : public Target {
     for (const Message& m : messages) incidents_.add(m, now());
     // Nothing counts as reported until the target accepts it. So an alarm that has waited for the
     // target is still dropped if its Problem ends.
-    std::vector<Incidents::Report> due = unsent_.empty() ? incidents_.due(now()) : unsent_;
+    std::erase_if(unsent_, [this](const auto& report) { return !incidents_.is_current(report); });
+    std::vector<Incidents::Report> due = unsent_.empty() ? due_now() : unsent_;
     std::vector<Message> batch;
     for (size_t i = 0; i < std::min(due.size(), Target::most_items()); ++i)
       batch.push_back(due[i].message);
@@ -63,12 +64,27 @@ class Grouped final : public Target {
       unsent_.assign(due.begin() + static_cast<ptrdiff_t>(delivery.taken), due.end());
       // Until all is sent, the items stay in the route's queue, which bounds the memory.
       delivery.taken = unsent_.empty() ? std::exchange(added_, 0) : 0;
-      incidents_.forget(now());
+      incidents_.prune(now());
       wake_when_due();
       done(std::move(delivery));
     };
     if (batch.empty()) return ended({.sent = false});
     Target::send(items, batch, std::move(ended));
+  }
+
+  // A pager shows no end whose alert it doesn't have.
+  std::vector<Incidents::Report> due_now() const {
+    std::vector<Incidents::Report> out;
+    for (Incidents::Report& report : incidents_.due(now())) {
+      if (this->context().pairs_ends && report.news > News::kEnd) {
+        Message& alert = out.emplace_back(report.message).message;
+        alert.type = Message::Type::kOpened;
+        alert.warning = true;
+        alert.id += "-alert";
+      }
+      out.push_back(std::move(report));
+    }
+    return out;
   }
 
   // Timers don't follow the wall clock, which may be set.

@@ -6,8 +6,9 @@ namespace kubus::bridge {
 namespace {
 
 constexpr int64_t kHour = 3600, kDay = 24 * kHour;
-// Probes take up to half a minute to notice, so the outage has then lasted for up to a minute.
-constexpr int64_t kLasting = 30;
+// Either means an outage of up to a minute: probes take up to half a minute to notice one, whereas
+// a crash shows at once, and its end only after ten seconds.
+constexpr int64_t kLasting = 30, kLastingCrash = 60;
 // A Problem that ends can be replaced by another one at once.
 constexpr int64_t kHandOver = 2;
 // Leaves room for one more correction and for the end, which makes four messages.
@@ -16,6 +17,11 @@ constexpr int64_t kQuickAlarms = 2;
 }  // namespace
 
 void Incident::observe(const Observation& seen) {
+  // A filter has hidden the end of the Problem before, or a sender of 0.4.0 has reported it.
+  if (seen.opens && phase != Phase::kEnded) {
+    phase = Phase::kEnded;
+    reported = Reported::kWell;
+  }
   if (seen.phase == Phase::kFailing && phase != Phase::kFailing) {
     begin_failure(seen);
   } else if (seen.phase != Phase::kFailing && phase == Phase::kFailing) {
@@ -26,7 +32,9 @@ void Incident::observe(const Observation& seen) {
     count_crash(seen);
     began = std::min(seen.start, seen.time);
     ended = seen.time;
-    owe(seen.is_critical ? Owed::kPast : failures > 1 ? Owed::kSummary : Owed::kNothing);
+    keep_pending(seen.is_critical ? Pending::kPast
+                 : failures > 1   ? Pending::kSummary
+                                  : Pending::kNothing);
   }
   if (seen.has_several_crashes && crashes == 1 && seen.phase == Phase::kRecovering &&
       phase != Phase::kExpected) {
@@ -35,7 +43,7 @@ void Incident::observe(const Observation& seen) {
   }
   if (seen.phase == Phase::kEnded && phase != Phase::kExpected)
     recovery = seen.has_recovered ? seen.revision : 0;
-  if (seen.has_expired) told = Told::kWell;
+  if (seen.has_expired) reported = Reported::kWell;
   if (seen.phase != phase || seen.is_critical != is_critical || seen.reason != reason)
     since = seen.time;
   phase = seen.phase;
@@ -57,7 +65,7 @@ void Incident::count_crash(const Observation& seen) {
   if (!seen.is_crash) return;
   crashes = seen.time - crashed < kDay ? crashes + 1 : 1;
   crashed = seen.time;
-  if (crashes == 2) owe(Owed::kSecondCrash);
+  if (crashes == 2) keep_pending(Pending::kSecondCrash);
 }
 
 void Incident::begin_failure(const Observation& seen) {
@@ -66,30 +74,33 @@ void Incident::begin_failure(const Observation& seen) {
   const bool is_handed_over =
       phase == Phase::kEnded && recovery == 0 && ended == since && pause <= kHandOver;
   if (is_handed_over) return;
-  const bool goes_on = told != Told::kWell && (phase == Phase::kRecovering || recovery == 0);
+  const bool goes_on =
+      reported != Reported::kWell && (phase == Phase::kRecovering || recovery == 0);
   count_failure(seen);
   // A loop of crashes starts with the run before, during which the subject has worked.
-  const int64_t unseen = phase == Phase::kEnded      ? kLasting / 2
-                         : phase == Phase::kExpected ? kDay
-                                                     : 0;
-  began = std::clamp(std::max(seen.start, ended), seen.time - unseen, seen.time);
+  const bool is_sudden = phase == Phase::kRecovering || (phase == Phase::kEnded && seen.is_crash);
+  began = is_sudden ? seen.time : std::min(std::max(seen.start, ended), seen.time);
   if (goes_on) return;
   const bool is_similar = seen.reason == reason && (recovery == 0 || seen.cause < recovery);
-  const bool repeats = streak > 0 && pause < kHour && (is_similar || told != Told::kWell);
+  const bool repeats = streak > 0 && pause < kHour && (is_similar || reported != Reported::kWell);
   streak = repeats ? streak + 1 : 1;
   is_relapse = repeats && pause < kRelapseSeconds;
   is_echo = seen.is_echo;
 }
 
+int64_t Incident::lasts_from() const {
+  return began + (crashed >= began ? kLastingCrash : kLasting);
+}
+
 void Incident::end_failure(int64_t time) {
   ended = time;
-  if (ended - began >= kLasting || (streak <= 2 && !is_echo)) return owe(Owed::kPast);
-  if (!is_echo) owe(Owed::kSummary);
+  if (ended >= lasts_from() || (streak <= 2 && !is_echo)) return keep_pending(Pending::kPast);
+  if (!is_echo) keep_pending(Pending::kSummary);
 }
 
 // While an alarm stands, the message about its end will say all.
-void Incident::owe(Owed debt) {
-  if (told == Told::kWell) owed = std::max(owed, debt);
+void Incident::keep_pending(Pending news) {
+  if (reported == Reported::kWell) pending = std::max(pending, news);
 }
 
 std::optional<Incident::Next> Incident::next() const {
@@ -98,40 +109,48 @@ std::optional<Incident::Next> Incident::next() const {
 }
 
 std::optional<Incident::Next> Incident::next_alarm() const {
-  const int64_t lasts = std::max(since, began + kLasting);
-  if (told == Told::kFlapping) return Next{News::kLasting, lasts};
-  if (told == Told::kWell) {
+  const int64_t lasts = std::max(since, lasts_from());
+  if (reported == Reported::kFlapping) return Next{News::kLasting, lasts};
+  if (reported == Reported::kWell) {
     if (streak > 2 || (is_relapse && is_echo)) return Next{News::kProblem, lasts};
     return Next{is_relapse && lasts > since ? News::kFlapping : News::kProblem, since};
   }
-  const bool is_worse = is_critical && told != Told::kCritical;
-  const bool is_better = !is_critical && told == Told::kCritical;
+  const bool is_worse = is_critical && reported != Reported::kCritical;
+  const bool is_better = !is_critical && reported == Reported::kCritical;
   if (is_worse && alarms <= kQuickAlarms) return Next{News::kProblem, since};
-  if (!is_worse && !is_better && reason == told_reason) return std::nullopt;
+  if (!is_worse && !is_better && reason == reported_reason) return std::nullopt;
   const bool is_quick = !is_better && alarms < kQuickAlarms;
   return Next{News::kProblem, since + (is_quick ? kLasting : kCalmSeconds)};
 }
 
 std::optional<Incident::Next> Incident::next_end() const {
   const int64_t soon = since + kHandOver;
-  if (told != Told::kWell) {
+  if (reported != Reported::kWell) {
     const bool may_return = phase == Phase::kRecovering || (is_relapse && recovery != 0);
     return Next{News::kEnd, may_return ? std::max(soon, ended + kCalmSeconds) : soon};
   }
-  if (owed == Owed::kNothing) return std::nullopt;
-  if (owed == Owed::kPast) return Next{News::kPast, soon};
+  if (pending == Pending::kNothing) return std::nullopt;
+  if (pending == Pending::kPast) return Next{News::kPast, soon};
   // The pauses between summaries double.
-  const int64_t pause = std::clamp(told_at - first, kHour, kDay);
-  return Next{News::kRecurring, owed == Owed::kSummary ? std::max(soon, told_at + pause) : soon};
+  const int64_t pause = std::clamp(reported_at - first, kHour, kDay);
+  return Next{News::kRecurring,
+              pending == Pending::kSummary ? std::max(soon, reported_at + pause) : soon};
 }
 
-void Incident::note_sent(News news, const Incident& then, int64_t now) {
-  const Told failing = then.is_critical ? Told::kCritical : Told::kWarning;
-  alarms = is_alarm(news) ? (told == Told::kWell ? 0 : alarms) + 1 : 0;
-  told = news == News::kFlapping ? Told::kFlapping : is_alarm(news) ? failing : Told::kWell;
-  told_reason = then.reason;
-  told_at = now;
-  if (is_alarm(news) || revision == then.revision) owed = Owed::kNothing;
+void Incident::note_sent(News news, int64_t now) {
+  const Reported failing = is_critical ? Reported::kCritical : Reported::kWarning;
+  alarms = is_alarm(news) ? (reported == Reported::kWell ? 0 : alarms) + 1 : 0;
+  reported = news == News::kFlapping ? Reported::kFlapping
+             : is_alarm(news)        ? failing
+                                     : Reported::kWell;
+  reported_reason = reason;
+  reported_at = now;
+  pending = Pending::kNothing;
+}
+
+void Incident::limit_times(int64_t now) {
+  for (int64_t* time : {&since, &began, &ended, &first, &crashed, &reported_at})
+    *time = std::min(*time, now);
 }
 
 // A new sender reads the events of some minutes again, and must know that they are done.

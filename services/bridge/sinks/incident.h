@@ -1,4 +1,4 @@
-// The state machine for one subject: what is wrong with it, what people believe, and which message
+// The state machine for one subject: what is wrong with it, what was reported, and which message
 // would close the gap. services/bridge/README.md has its table. Pure; times are Unix seconds.
 //
 // Invariant: if the two differ, and no command explains the Problem, next() returns a message.
@@ -33,6 +33,7 @@ struct Observation {
   int64_t cause = 0;           // the revision of the likely cause
   bool has_recovered = false;  // for kEnded: there is proof
   bool has_expired = false;    // for kEnded: it reported an occurrence, which needs no end
+  bool opens = false;          // it is the first event of its Problem
   bool is_echo = false;        // something that belongs to it has failed first
 };
 
@@ -49,9 +50,9 @@ inline bool is_alarm(News news) {
 }
 
 struct Incident {
-  enum class Told : uint8_t { kWell, kFlapping, kWarning, kCritical };
+  enum class Reported : uint8_t { kWell, kFlapping, kWarning, kCritical };
   // What people must learn although the subject works, from the least to the most urgent.
-  enum class Owed : uint8_t { kNothing, kSummary, kSecondCrash, kPast };
+  enum class Pending : uint8_t { kNothing, kSummary, kSecondCrash, kPast };
   struct Next {
     News news;
     int64_t due;
@@ -60,9 +61,11 @@ struct Incident {
   // Takes the observations in the order of their revisions.
   void observe(const Observation& seen);
   std::optional<Next> next() const;
-  // Records that the target has accepted a message. `then` is the state for which it was written.
-  void note_sent(News news, const Incident& then, int64_t now);
-  // Whether nothing would change if it were forgotten.
+  // Records that the target has accepted the message that next() has returned.
+  void note_sent(News news, int64_t now);
+  // Times after `now` are from a clock that was ahead, and become `now`.
+  void limit_times(int64_t now);
+  // Whether nothing would change if it were dropped.
   bool is_over(int64_t now) const;
 
   // ---- The present, which has lasted `since` ----
@@ -83,18 +86,19 @@ struct Incident {
   int64_t crashed = 0, crashes = 0;
 
   // ---- The last message ----
-  Told told = Told::kWell;
-  std::string told_reason;
-  int64_t told_at = 0;
+  Reported reported = Reported::kWell;
+  std::string reported_reason;
+  int64_t reported_at = 0;
   int64_t alarms = 0;  // since the last end
-  Owed owed = Owed::kNothing;
+  Pending pending = Pending::kNothing;
 
  private:
   void count_failure(const Observation& seen);
   void count_crash(const Observation& seen);
   void begin_failure(const Observation& seen);
+  int64_t lasts_from() const;
   void end_failure(int64_t time);
-  void owe(Owed debt);
+  void keep_pending(Pending news);
   std::optional<Next> next_alarm() const;
   std::optional<Next> next_end() const;
 };

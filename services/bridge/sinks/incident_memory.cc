@@ -23,13 +23,13 @@ namespace json = boost::json;
 template <class T>
 using Field = std::pair<const char*, T Incident::*>;
 
-constexpr auto kTimes = std::to_array<Field<int64_t>>({{"since", &Incident::since},
-                                                       {"began", &Incident::began},
-                                                       {"ended", &Incident::ended},
-                                                       {"first", &Incident::first},
-                                                       {"crashed", &Incident::crashed},
-                                                       {"toldAt", &Incident::told_at}});
-constexpr auto kNumbers = std::to_array<Field<int64_t>>({{"revision", &Incident::revision},
+constexpr auto kNumbers = std::to_array<Field<int64_t>>({{"since", &Incident::since},
+                                                         {"began", &Incident::began},
+                                                         {"ended", &Incident::ended},
+                                                         {"first", &Incident::first},
+                                                         {"crashed", &Incident::crashed},
+                                                         {"reportedAt", &Incident::reported_at},
+                                                         {"revision", &Incident::revision},
                                                          {"recovery", &Incident::recovery},
                                                          {"streak", &Incident::streak},
                                                          {"failures", &Incident::failures},
@@ -39,8 +39,8 @@ constexpr auto kFlags = std::to_array<Field<bool>>({{"critical", &Incident::is_c
                                                     {"relapse", &Incident::is_relapse},
                                                     {"echo", &Incident::is_echo}});
 constexpr std::array<std::string_view, 4> kPhases{"Ended", "Expected", "Recovering", "Failing"},
-    kTold{"Well", "Flapping", "Warning", "Critical"},
-    kOwed{"Nothing", "Summary", "SecondCrash", "Past"},
+    kReported{"Well", "Flapping", "Warning", "Critical"},
+    kPending{"Nothing", "Summary", "SecondCrash", "Past"},
     kRoles{"Machine", "Workload", "Symptom", "Other"};
 
 template <class Enum>
@@ -56,10 +56,9 @@ json::object json_of(const std::string& subject, const Remembered& one) {
                    {"role", kRoles.at(std::to_underlying(one.role))},
                    {"phase", kPhases.at(std::to_underlying(it.phase))},
                    {"reason", it.reason},
-                   {"told", kTold.at(std::to_underlying(it.told))},
-                   {"toldReason", it.told_reason},
-                   {"owed", kOwed.at(std::to_underlying(it.owed))}};
-  for (const auto& [name, member] : kTimes) out[name] = it.*member;
+                   {"reported", kReported.at(std::to_underlying(it.reported))},
+                   {"reportedReason", it.reported_reason},
+                   {"pending", kPending.at(std::to_underlying(it.pending))}};
   for (const auto& [name, member] : kNumbers) out[name] = it.*member;
   for (const auto& [name, member] : kFlags) out[name] = it.*member;
   return out;
@@ -71,12 +70,12 @@ Remembered remembered_in(const json::value& saved, int64_t now) {
   Incident& it = out.incident;
   it.phase = named<Phase>(kPhases, text_in(saved, "phase"));
   it.reason = text_in(saved, "reason");
-  it.told = named<Incident::Told>(kTold, text_in(saved, "told"));
-  it.told_reason = text_in(saved, "toldReason");
-  it.owed = named<Incident::Owed>(kOwed, text_in(saved, "owed"));
-  for (const auto& [name, member] : kTimes) it.*member = std::min(number_in(saved, name), now);
+  it.reported = named<Incident::Reported>(kReported, text_in(saved, "reported"));
+  it.reported_reason = text_in(saved, "reportedReason");
+  it.pending = named<Incident::Pending>(kPending, text_in(saved, "pending"));
   for (const auto& [name, member] : kNumbers) it.*member = number_in(saved, name);
   for (const auto& [name, member] : kFlags) it.*member = flag_in(saved, name);
+  it.limit_times(now);
   return out;
 }
 
@@ -98,7 +97,7 @@ json::object json_of(const IncidentMemory& memory) {
   if (all.size() > kMaxSubjects) {
     std::ranges::sort(all, std::greater(), [](const auto* entry) {
       const Incident& it = entry->second.incident;
-      return std::pair(it.told != Incident::Told::kWell || it.next(), it.revision);
+      return std::pair(it.reported != Incident::Reported::kWell || it.next(), it.revision);
     });
     all.resize(kMaxSubjects);
   }

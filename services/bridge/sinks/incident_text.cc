@@ -75,7 +75,7 @@ Message worded(Message latest, News news, const Incident& incident) {
     note = ". It comes and goes. The next message follows if it lasts, or after 4 calm minutes";
   } else if (news == News::kLasting) {
     note = ". This time it lasts";
-  } else if (incident.streak > 1 && incident.told == Incident::Told::kWell) {
+  } else if (incident.streak > 1 && incident.reported == Incident::Reported::kWell) {
     note = fmt::format(". That makes {}", tally_of(incident));
   }
   if (!note.empty()) latest.sentence.insert_before(kDetailsWords, Sentence().words(note));

@@ -16,14 +16,14 @@ namespace {
 using diagnosis::Reason;
 using subscriptions::Lull;
 using Role = Remembered::Role;
-using Told = Incident::Told;
+using Reported = Incident::Reported;
 
 constexpr const char* kMachines = "machines";
 // Failures that begin within this time of each other belong together.
 constexpr int64_t kAftermath = 120;
 // By then, the Pods of a lost machine have moved, and the clients of a database have noticed.
 constexpr int64_t kGather = 55;
-constexpr int64_t kMaxDelay = 100, kMaxSymptomDelay = 3600;
+constexpr int64_t kMaxDelay = 100, kMaxHold = 3600;
 // For the events that are on their way.
 constexpr int64_t kInFlight = 3, kLateEvent = 10;
 // After a boot, the first events show the state from before it.
@@ -66,13 +66,18 @@ Observation observation_of(const Message& m, int64_t now) {
           .has_several_crashes = m.impact.starts_with(subscriptions::kSeveralCrashes),
           .cause = number_in(m.cause, "revision"),
           .has_recovered = has_ended && m.ending == subscriptions::Ending::kRecovered,
-          .has_expired = has_ended && m.ending == subscriptions::Ending::kExpired};
+          .has_expired = has_ended && m.ending == subscriptions::Ending::kExpired,
+          .opens = m.opens};
 }
 
 // Whether people may have heard of the Problem from a sender that kept no memory.
 bool may_be_known(const Message& m) {
   return !m.opens && phase_of(m) != Phase::kFailing && m.lull != Lull::kExpected &&
          m.reason != diagnosis::name_of(Reason::kRestarted);
+}
+
+bool awaits_summary(const Incident& it) {
+  return it.phase != Phase::kFailing && it.pending == Incident::Pending::kSummary;
 }
 
 template <class T>
@@ -83,7 +88,7 @@ void lower_to(const T& value, std::optional<T>* least) {
 }  // namespace
 
 struct Incidents::Group {
-  int told = 0;            // the members whose alarm stands
+  int reported = 0;        // the members whose alarm stands
   int64_t last_alarm = 0;  // among those
   int64_t last_critical_alarm = 0;
   int64_t outage = 0;      // the latest start of a critical failure of a workload or machine
@@ -94,21 +99,26 @@ struct Incidents::Group {
   int64_t alarm_due(const Remembered& one, int64_t own) const {
     const Incident& it = one.incident;
     // Failing requests are news only if they outlast the outage that explains them.
-    if (it.told <= Told::kFlapping && one.role == Role::kSymptom && outage > it.began - kAftermath)
-      return std::max(own, std::clamp(outage_end + kGather, it.began + kCalmSeconds,
-                                      it.began + kMaxSymptomDelay));
+    if (it.reported <= Reported::kFlapping && one.role == Role::kSymptom &&
+        outage > it.began - kAftermath)
+      return std::max(
+          own, std::clamp(outage_end + kGather, it.began + kCalmSeconds, it.began + kMaxHold));
     // People know that the application is down, and that this part of it has failed before.
     const bool is_known = last_critical_alarm > it.began - kRelapseSeconds && it.streak > 1;
-    if (it.told <= Told::kFlapping && is_known) return std::max(own, it.began + kCalmSeconds);
-    if (told == static_cast<int>(it.told != Told::kWell)) return own;
+    if (it.reported <= Reported::kFlapping && is_known)
+      return std::max(own, it.began + kCalmSeconds);
+    if (reported == static_cast<int>(it.reported != Reported::kWell)) return own;
     const int64_t limit = std::max(it.began + kMaxDelay, it.since + kLateEvent);
     return std::max(own, std::min(last_alarm + kGather, limit));
   }
 
   int64_t end_due(const Incident& it, int64_t own) const {
     // Only an alarm that stands makes the last message untrue.
-    const int64_t limit = it.ended + (it.told == Told::kWell ? kRelapseSeconds : kCalmSeconds);
-    return std::max(own, failing > it.began - kAftermath ? limit : std::min(last_end, limit));
+    const bool stands = it.reported != Reported::kWell;
+    const int64_t limit = it.ended + (stands ? kCalmSeconds : kMaxHold);
+    return std::max(own, failing > it.began - (stands ? kAftermath : kMaxHold)
+                             ? limit
+                             : std::min(last_end, limit));
   }
 };
 
@@ -122,6 +132,8 @@ Incidents::Incidents(IncidentMemory memory, std::string salt, FailingSites has_f
 // ---- events ----
 
 void Incidents::add(Message message, int64_t now) {
+  started_ = std::min(started_, now);
+  added_ = message.revision;
   if (is_of_problem(message)) return add_problem(std::move(message), now);
   if (message.type == Message::Type::kLost) report_gap(now);
   if (message.revision > memory_.forwarded || message.type == Message::Type::kLost)
@@ -136,19 +148,20 @@ void Incidents::add_problem(Message message, int64_t now) {
   Observation seen = observation_of(message, now);
   if (seen.revision < incident.revision) return;
   if (seen.revision > incident.revision) {
-    const bool stands = incident.phase == Phase::kFailing || incident.told != Told::kWell;
+    const bool stands = incident.phase == Phase::kFailing || incident.reported != Reported::kWell;
     if (is_new || (!stands && seen.phase != Phase::kEnded)) join_group(message, seen.time, &one);
     if (is_new && may_be_known(message)) {
       Observation opening = seen;
       opening.phase = Phase::kFailing;
       opening.has_expired = false;
       incident.observe(opening);
-      incident.told = Told::kWarning;
+      incident.reported = Reported::kWarning;
     }
     seen.is_echo = is_echo(one);
     incident.observe(seen);
     // The message about the outage has said it all.
-    if (one.role == Role::kSymptom && incident.is_echo) incident.owed = Incident::Owed::kNothing;
+    if (one.role == Role::kSymptom && incident.is_echo)
+      incident.pending = Incident::Pending::kNothing;
   }
   // Several Problems open together when a machine is lost, and when their time of grace ends.
   const bool has_company =
@@ -183,7 +196,7 @@ bool Incidents::is_echo(const Remembered& one) const {
            const auto& [subject, other] = entry;
            const Incident& it = other.incident;
            return &other != &one && other.group == one.group && it.is_critical &&
-                  (it.phase == Phase::kFailing || it.told != Told::kWell);
+                  (it.phase == Phase::kFailing || it.reported != Reported::kWell);
          });
 }
 
@@ -195,9 +208,18 @@ void Incidents::report_gap(int64_t now) {
   latest_.clear();
 }
 
-void Incidents::forget(int64_t now) {
-  std::erase_if(memory_.subjects,
-                [&](const auto& one) { return one.second.incident.is_over(now); });
+void Incidents::prune(int64_t now) {
+  constexpr int64_t kDay = 86'400;
+  started_ = std::min(started_, now);
+  for (auto& [subject, one] : memory_.subjects) one.incident.limit_times(now);
+  for (auto& [subject, one] : latest_) one.not_before = std::min(one.not_before, now + kInFlight);
+  std::erase_if(memory_.subjects, [&](const auto& one) {
+    const Incident& it = one.second.incident;
+    // The route has passed the event from which its message would be written.
+    const bool is_orphan = it.next() && !latest_.contains(one.first) &&
+                           Revision(static_cast<uint64_t>(it.revision)) < added_;
+    return it.is_over(now) || (is_orphan && (!awaits_summary(it) || now - it.since >= kDay));
+  });
   std::erase_if(latest_, [&](const auto& one) {
     const auto known = memory_.subjects.find(one.first);
     return known == memory_.subjects.end() || !known->second.incident.next();
@@ -210,16 +232,16 @@ std::map<std::string, Incidents::Group> Incidents::groups() const {
   std::map<std::string, Group> out;
   for (const auto& [subject, one] : memory_.subjects) {
     const Incident& it = one.incident;
-    const bool stands = it.told != Told::kWell, fails = it.phase == Phase::kFailing;
+    const bool stands = it.reported != Reported::kWell, fails = it.phase == Phase::kFailing;
     Group& group = out[one.group];
-    group.told += static_cast<int>(stands);
-    if (it.told == Told::kCritical)
-      group.last_critical_alarm = std::max(group.last_critical_alarm, it.told_at);
-    if (stands) group.last_alarm = std::max(group.last_alarm, it.told_at);
+    group.reported += static_cast<int>(stands);
+    if (it.reported == Reported::kCritical)
+      group.last_critical_alarm = std::max(group.last_critical_alarm, it.reported_at);
+    if (stands) group.last_alarm = std::max(group.last_alarm, it.reported_at);
     if ((stands || fails) && it.is_critical && one.role <= Role::kWorkload) {
       group.outage = std::max(group.outage, it.began);
-      group.outage_end =
-          std::max(group.outage_end, fails ? it.began + 2 * kMaxSymptomDelay : it.ended);
+      if (one.group != kMachines)
+        group.outage_end = std::max(group.outage_end, fails ? it.began + 2 * kMaxHold : it.ended);
     }
     if (fails && one.role != Role::kMachine) group.failing = std::max(group.failing, it.began);
     // The Problems of a lost machine's workloads open only some time after its own.
@@ -229,6 +251,10 @@ std::map<std::string, Incidents::Group> Incidents::groups() const {
       group.last_end = std::max(group.last_end, next->due);
   }
   return out;
+}
+
+bool Incidents::visitors_fail(const std::string& subject) const {
+  return has_failing_site_ && has_failing_site_(latest_.at(subject).message.ns);
 }
 
 std::vector<Incidents::Scheduled> Incidents::schedule(int64_t now) const {
@@ -243,7 +269,7 @@ std::vector<Incidents::Scheduled> Incidents::schedule(int64_t now) const {
     if (!alarms && one.incident.since < started_ - kInFlight)
       own->due = std::max(own->due, started_ + kStaleEnd);
     own->due = std::max(own->due, latest.not_before);
-    const bool site_fails = has_failing_site_ && has_failing_site_(latest.message.ns);
+    const bool site_fails = visitors_fail(subject);
     // The Problem of a route outlasts its fault, so only visitors can show that a failure lasts.
     if (alarms && one.role == Role::kSymptom && own->due > one.incident.since + kLateEvent)
       own->due =
@@ -262,7 +288,7 @@ std::vector<Incidents::Scheduled> Incidents::schedule(int64_t now) const {
 
 Incidents::Report Incidents::report_for(const std::string& subject, News news) const {
   const Incident& incident = memory_.subjects.at(subject).incident;
-  return {worded(latest_.at(subject).message, news, incident), subject, news, incident};
+  return {worded(latest_.at(subject).message, news, incident), subject, news};
 }
 
 // A message takes along what its group has held back, and the ends that are nearly due.
@@ -278,22 +304,31 @@ std::vector<Incidents::Report> Incidents::due(int64_t now) const {
   std::vector<Report> out;
   for (const Message& message : ready_) out.push_back({message});
   for (const Scheduled& one : all) {
+    const auto [group, alarms] = kind_of(one);
     const int64_t lead = one.own.news == News::kEnd ? kGather : kLateEvent;
-
-    if (leaving.contains(kind_of(one)) && one.own.due <= now + (is_alarm(one.own.news) ? 0 : lead))
-      out.push_back(report_for(*one.subject, one.own.news));
+    const bool joins_alarm = leaving.contains({group, true}) && one.own.due <= now &&
+                             (alarms || !visitors_fail(*one.subject));
+    const bool joins_end = !alarms && leaving.contains({group, false}) && one.own.due <= now + lead;
+    if (joins_alarm || joins_end) out.push_back(report_for(*one.subject, one.own.news));
   }
   std::ranges::stable_sort(out, {}, [](const Report& one) { return one.message.revision; });
   return out;
 }
 
+bool Incidents::is_current(const Report& report) const {
+  const auto latest = latest_.find(report.subject);
+  return report.subject.empty() ||
+         (latest != latest_.end() && latest->second.message.revision == report.message.revision);
+}
+
 void Incidents::note_sent(const Report& report, int64_t now) {
   if (report.subject.empty()) {
     const auto sent = std::ranges::find(ready_, report.message.id, &Message::id);
-    if (sent != ready_.end()) ready_.erase(sent);
+    if (sent == ready_.end()) return;
+    ready_.erase(sent);
     memory_.forwarded = report.message.revision;
   } else if (auto one = memory_.subjects.find(report.subject); one != memory_.subjects.end()) {
-    one->second.incident.note_sent(report.news, report.then, now);
+    one->second.incident.note_sent(report.news, now);
   }
 }
 
@@ -310,8 +345,8 @@ std::optional<Revision> Incidents::first_held() const {
   for (const Message& message : ready_) lower_to(message.revision, &out);
   for (const auto& [subject, one] : memory_.subjects) {
     const Incident& it = one.incident;
-    const bool is_summary = it.phase != Phase::kFailing && it.owed == Incident::Owed::kSummary;
-    if (it.next() && !is_summary) lower_to(Revision(static_cast<uint64_t>(it.revision)), &out);
+    if (it.next() && !awaits_summary(it))
+      lower_to(Revision(static_cast<uint64_t>(it.revision)), &out);
   }
   return out;
 }

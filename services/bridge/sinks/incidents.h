@@ -2,7 +2,7 @@
 // application, or of a machine's loss, one conversation. Pure; times are Unix seconds.
 //
 // Invariant: grouping delays no outage of a workload beyond 100 seconds from its start, unless that
-// has passed already, and no end beyond kCalmSeconds.
+// has passed already, and no end of a reported failure beyond kCalmSeconds.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,6 @@ class Incidents {
     Message message;
     std::string subject = {};  // "" if it isn't about a Problem
     News news = News::kProblem;
-    Incident then = {};
   };
   // Whether visitors of that namespace get errors right now. May be empty.
   using FailingSites = std::function<bool(const std::string& ns)>;
@@ -35,9 +34,11 @@ class Incidents {
   // Takes the messages in the order of their revisions.
   void add(Message message, int64_t now);
   // Drops what is no longer needed.
-  void forget(int64_t now);
+  void prune(int64_t now);
   // Returns what is to be sent now. Nothing counts as reported before note_sent().
   std::vector<Report> due(int64_t now) const;
+  // Whether no event has outdated the report since due() returned it.
+  bool is_current(const Report& report) const;
   void note_sent(const Report& report, int64_t now);
   // Returns when due() may have something; nullopt if nothing is held back.
   std::optional<int64_t> next_due(int64_t now) const;
@@ -62,6 +63,7 @@ class Incidents {
   bool is_echo(const Remembered& one) const;
   void report_gap(int64_t now);
   std::map<std::string, Group> groups() const;
+  bool visitors_fail(const std::string& subject) const;
   std::vector<Scheduled> schedule(int64_t now) const;
   Report report_for(const std::string& subject, News news) const;
 
@@ -69,6 +71,7 @@ class Incidents {
   std::string salt_;
   FailingSites has_failing_site_;
   int64_t started_;
+  Revision added_;                        // the last message
   std::map<std::string, Latest> latest_;  // by subject; a new sender has only those that it needs
   std::vector<Message> ready_;            // that wait for nothing but the target
 };

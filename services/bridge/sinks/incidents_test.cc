@@ -50,7 +50,7 @@ struct IncidentsTest : ::testing::Test {
         EXPECT_TRUE(!seems_open[m.name] || is_open[m.name]) << text;
         incidents.note_sent(report, now);
       }
-      incidents.forget(now);
+      incidents.prune(now);
       EXPECT_NE(post, "") << "the sink would be woken again and again";
       posts.push_back(post);
     }
@@ -195,6 +195,28 @@ TEST_F(IncidentsTest, ARecoveryThatWasDueDuringAPowerCutWaitsForTheNewState) {
   add(true, "web", "ProbeFailing");
   pass(600);
   EXPECT_THAT(posts, ElementsAre("Problem: web", "Resolved: web", "Flapping: web", "Problem: web"));
+}
+
+TEST_F(IncidentsTest, NeitherAClockThatIsSetBackNorAMissedEndHidesAnOutage) {
+  flap(1);
+  now -= 7200;
+  add(true, "db", "Crashing");
+  pass(1);
+  EXPECT_THAT(posts, ElementsAre("Problem: web", "Resolved: web", "Problem: db"));
+  pass(7200);
+  is_open["db"] = false;
+  add(true, "db", "Crashing");
+  pass(1);
+  EXPECT_EQ(posts.size(), 4U);
+}
+
+TEST_F(IncidentsTest, AnIncidentWhoseEventIsGoneHoldsNoPosition) {
+  flap(2);
+  history.clear();
+  change_sender();
+  add(true, "db", "Crashing");
+  pass(60);
+  EXPECT_FALSE(incidents.first_held());
 }
 
 TEST_F(IncidentsTest, ALostMachineIsOneConversationThatDelaysNothingElse) {

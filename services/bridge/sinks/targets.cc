@@ -534,6 +534,7 @@ Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
   if (!parsed) return parsed.error();
   const Type type = parsed->type;
   context.groups &= is_chat(type) || type == Type::kPagerDuty || type == Type::kJson;
+  context.pairs_ends = type == Type::kPagerDuty;
   context.escalates = context.groups || context.severity != Severity::kInfo || type > Type::kNats;
   // An alert's labels otherwise follow from how its Problem opened.
   if (context.severity == Severity::kCritical) parsed->labels.emplace("severity", "critical");

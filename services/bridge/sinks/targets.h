@@ -48,7 +48,8 @@ struct TargetContext {
 
   Severity severity = Severity::kInfo;  // the lowest that is sent
   bool groups = false;                  // see incidents.h; only people's targets do it
-  boost::json::object memory = {};      // for that, from TargetSink::memory() of an earlier sink
+  bool pairs_ends = false;  // for that: each end needs an alarm before it. Set by make_target()
+  boost::json::object memory = {};  // for that, from TargetSink::memory() of an earlier sink
   // A Problem gets another message when it becomes critical, which includes failing requests. Set
   // by make_target(), unless the Subscription uses only what 0.3.0 had.
   bool escalates = false;

@@ -166,6 +166,20 @@ TEST_F(TargetsTest, AnEndThatIsHeldBackOutlastsARestartAndAFailingTarget) {
   EXPECT_THAT(string_in(receiver.body(3), "text"), StartsWith("✅ Resolved"));
 }
 
+TEST_F(TargetsTest, APagerGetsAnAlertForAnOutageThatHasEndedMeanwhile) {
+  groups = true;
+  start(R"({"type":"PagerDuty","secretName":"s"})", {{"token", "key"}});
+  receiver.answer.status = 500;
+  put_problem("Crashing");
+  resolve_problem();
+  c.world.run_for(seconds(60));
+  receiver.answer.status = 200;
+  c.world.run_for(seconds(60));
+  ASSERT_EQ(receiver.posts.size(), 2U);
+  EXPECT_EQ(string_in(receiver.body(0), "event_action"), "trigger");
+  EXPECT_EQ(string_in(receiver.body(1), "event_action"), "resolve");
+}
+
 TEST_F(TargetsTest, ASeverityOmitsBothMessagesOfALesserProblem) {
   severity = Severity::kCritical;
   start(R"({"type":"PagerDuty","secretName":"s"})", {{"token", "key"}});

@@ -156,7 +156,8 @@ Runner::Runner(Shared& shared, Object subscription)
   if (!position_ && object_.field("spec.since").value_or("").empty())
     position_ = object_.revision();
   test_ = object_in(status_, "test");
-  memory_ = object_in(status_, "memory");
+  if (number_in(status_, "observedGeneration") == object_.generation())
+    memory_ = object_in(status_, "memory");
   status_.erase("writer");
   check({});
   catch_up_later();
@@ -170,7 +171,11 @@ void Runner::update(Object subscription) {
         return subscription.annotation(key) != object_.annotation(key);
       });
   object_ = std::move(subscription);
-  if (new_spec) stop_route();
+  if (new_spec) {
+    stop_route();
+    // Another filter may hide the events that its incidents wait for.
+    memory_.clear();
+  }
   if (new_spec || new_annotation) check({});
 }
 

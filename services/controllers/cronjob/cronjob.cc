@@ -37,22 +37,30 @@ class CronJobs : public Controller {
   void reconcile(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& cron_job, const Plan& plan);
   void write(kit::Pass& pass, const Object& cron_job, const Plan& plan);
+  void note_refusal(const Object& cron_job, const std::string& job);
+  void record(const Object& cron_job, const cron::FailedRun& run);
   const Result<cron::TimeZone>& zone_named(const std::string& name);
 
   bus::Ports ports_;
+  kit::Client& client_;
   kit::Informer& cron_jobs_;
   kit::Informer& jobs_;
   ObjectIndex& index_;  // of Jobs
   kit::Recorder recorder_;
   kit::Reconciler reconciler_;
   std::map<std::string, Result<cron::TimeZone>> zones_;  // that were found
-  std::map<std::string, bus::Instant> refused_since_;    // its Jobs, by the key of the CronJob
-  bus::Duration wall_lead_{};                            // of the wall clock over the monotonic one
+  struct Refusal {
+    std::string job;
+    std::optional<bus::Instant> since;  // not set once it is recorded
+  };
+  std::map<std::string, Refusal> refusals_;  // the latest, by the key of the CronJob
+  bus::Duration wall_lead_{};                // of the wall clock over the monotonic one
   std::unique_ptr<bus::Timer> clock_timer_;
 };
 
 CronJobs::CronJobs(Shared& shared)
     : ports_(shared.ports),
+      client_(shared.client),
       cron_jobs_(shared.informers.of("batch", "cronjobs")),
       jobs_(shared.informers.of("batch", "jobs")),
       index_(shared.informers.index("batch", "jobs")),
@@ -61,7 +69,7 @@ CronJobs::CronJobs(Shared& shared)
                   [this](kit::Pass& pass) { reconcile(pass); }) {
   cron_jobs_.on_change([this](const kit::Informer::Change& c) {
     if (c.now) reconciler_.add(key_of(c.now), revision_of(c));
-    if (!c.now && c.before) refused_since_.erase(key_of(c.before));
+    if (!c.now && c.before) refusals_.erase(key_of(c.before));
   });
   jobs_.on_change([this](const kit::Informer::Change& c) { on_job(c); });
   check_clock();
@@ -100,11 +108,8 @@ void CronJobs::reconcile(kit::Pass& pass) {
   const json::object& value = whole.as_object();
   const auto& zone = zone_named(std::string(text_in(object_in(value, "spec"), "timeZone")));
   auto find_job = [&](const std::string& name) { return jobs_.find(cron_job.ns(), name); };
-  const auto refusal = refused_since_.find(pass.key());
-  const bool was_refused =
-      refusal != refused_since_.end() && ports_.clock.now() - refusal->second >= kMaxRefusal;
   act(pass, cron_job,
-      plan({cron_job, value, zone, index_.owned_by(cron_job.uid()), find_job, was_refused},
+      plan({cron_job, value, zone, index_.owned_by(cron_job.uid()), find_job},
            ports_.clock.wall_seconds()));
 }
 
@@ -118,7 +123,8 @@ void CronJobs::act(kit::Pass& pass, const Object& cron_job, const Plan& plan) {
     recorder_.record(e.warning ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal,
                      cron_job, e.reason, e.message, "", pass.cause());
   }
-  if (!plan.status_patch.empty() || plan.failed_run) write(pass, cron_job, plan);
+  if (!plan.status_patch.empty()) write(pass, cron_job, plan);
+  if (plan.failed_run) record(cron_job, *plan.failed_run);
   for (const std::optional<int64_t>& time : {plan.next_start, plan.overdue_at}) {
     if (time) pass.again_after(std::chrono::seconds(*time) - bus::Duration(ports_.clock.wall_ns()));
   }
@@ -130,32 +136,42 @@ void CronJobs::write(kit::Pass& pass, const Object& cron_job, const Plan& plan) 
   options.subresource = "status";
   options.uid = cron_job.uid();
   options.revision = cron_job.revision();
-  auto request = kit::merge_patch_request(
-      cron_job.key(), plan.status_patch.empty() ? "{}" : plan.status_patch, options);
-  request.atomic = plan.failed_run || plan.start;
-  if (plan.failed_run) {
-    json::object patch;
-    make_object(make_object(patch, "metadata"), "annotations")[cron::kFailedRun] =
-        plan.failed_run->text();
-    auto record = kit::merge_patch_request(cron_job.key(), json::serialize(patch), {});
-    request.operations.push_back(std::move(record.operations.front()));
-  }
+  auto request = kit::merge_patch_request(cron_job.key(), plan.status_patch, options);
   if (!plan.start) return pass.send(std::move(request));
   std::string name(text_in(object_in(*plan.start, "metadata"), "name"));
   auto create = kit::create_request(*jobs_.options().kind, cron_job.ns(), *plan.start, {});
   if (!create) return recorder_.warning(cron_job, "FailedCreate", create.error().message);
-  const size_t creation = request.operations.size();
   request.operations.push_back(std::move(create->operations.front()));
-  pass.send(std::move(request), [this, cron_job, name, creation,
+  request.atomic = true;
+  pass.send(std::move(request), [this, cron_job, name,
                                  cause = pass.cause()](const Result<kit::Answer>& answer) {
     if (!answer) return;
-    Status ok = kit::status_of(answer->outcome(creation));
-    if (ok) refused_since_.erase(key_of(cron_job));
-    if (!ok) refused_since_.try_emplace(key_of(cron_job), ports_.clock.now());
+    Status ok = kit::status_of(answer->outcome(1));
+    if (!ok && ok.error().code != Code::kConflict) note_refusal(cron_job, name);
     if (ok) return recorder_.normal(cron_job, "SuccessfulCreate", "Created job " + name, "", cause);
     recorder_.warning(cron_job, "FailedCreate", "Error creating job: " + ok.error().message, "",
                       cause);
   });
+}
+
+void CronJobs::note_refusal(const Object& cron_job, const std::string& job) {
+  Refusal& refusal = refusals_[key_of(cron_job)];
+  if (refusal.job != job) refusal = {job, ports_.clock.now()};
+  if (!refusal.since || ports_.clock.now() - *refusal.since < kMaxRefusal) return;
+  refusal.since.reset();
+  record(cron_job, {cron::FailedRun::Outcome::kRefused, ports_.clock.wall_seconds()});
+}
+
+// This is no part of the pass: a policy that refuses the update must not stop the schedule.
+void CronJobs::record(const Object& cron_job, const cron::FailedRun& run) {
+  json::object patch;
+  make_object(make_object(patch, "metadata"), "annotations")[cron::kFailedRun] = run.text();
+  client_.merge_patch(cron_job.key(), json::serialize(patch),
+                      {.uid = std::string(cron_job.uid()), .return_object = false},
+                      [&log = ports_.log, name = cron_job.key().str()](const Result<Object>& done) {
+                        if (!done)
+                          log.warn(name + ": a failed run isn't recorded: " + done.error().message);
+                      });
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

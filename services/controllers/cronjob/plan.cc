@@ -93,15 +93,15 @@ class CronPlanner {
     plan_.events.push_back({warning, std::move(reason), std::move(message)});
   }
 
-  // Returns false if a later failure or success is recorded already.
-  bool note_failure(Outcome outcome, int64_t time) {
-    auto known = plan_.failed_run;
-    if (!known)
-      known = cron::FailedRun::parse(o_.cron_job.annotation(cron::kFailedRun).value_or(""));
-    if (known && known->time >= time && !is_ahead(known->time)) return false;
-    if (last_success() > time) return false;
-    plan_.failed_run = {outcome, time};
-    return true;
+  std::optional<cron::FailedRun> recorded_failure() const {
+    return cron::FailedRun::parse(o_.cron_job.annotation(cron::kFailedRun).value_or(""));
+  }
+
+  // Does nothing if a later failure or success is known.
+  void note_failure(Outcome outcome, int64_t time) {
+    const auto known = plan_.failed_run ? plan_.failed_run : recorded_failure();
+    if (known && known->time >= time && !is_ahead(known->time)) return;
+    if (last_success() <= time) plan_.failed_run = {outcome, time};
   }
 
   int64_t last_success() const {
@@ -179,7 +179,11 @@ class CronPlanner {
     constexpr int64_t kHour = 3600;
     const int64_t next = schedule.next(run.started, *o_.zone).value_or(INT32_MAX);
     int64_t out = std::min(schedule.next(next, *o_.zone).value_or(INT32_MAX), next + kHour);
-    if (last_success() > run.started) out = std::max(out, run.started + kHour);
+    // No Job may be left that shows how long runs take.
+    const auto earlier = recorded_failure();
+    const bool was_false_alarm =
+        earlier && earlier->outcome == Outcome::kOverdue && earlier->time <= last_success();
+    if (was_false_alarm || last_success() > run.started) out = std::max(out, run.started + kHour);
     for (const Run& other : runs_) {
       if (other.completed)
         out = std::max(out, run.started + 2 * (*other.completed - other.started));
@@ -228,7 +232,6 @@ class CronPlanner {
       missed.count = schedule->missed(after, now_, *o_.zone).count;
     }
     if (!may_start(*missed.latest)) return;
-    if (o_.was_refused && note_failure(Outcome::kRefused, *missed.latest)) return;
     if (missed.count > cron::Schedule::kCounted)
       tell(true, "TooManyMissedTimes",
            "More than " + std::to_string(cron::Schedule::kCounted) +

@@ -22,7 +22,6 @@ struct Observed {
   std::vector<Object> jobs;            // its own
   // The Job of that name in its namespace, whoever owns it.
   std::function<Object(const std::string& name)> find_job;
-  bool was_refused = false;  // the last attempt to create a Job
 };
 
 struct Plan {
@@ -30,7 +29,7 @@ struct Plan {
   std::optional<boost::json::object> start;   // a Job, created together with the status
   std::string status_patch;                   // "" : the status is current
   std::optional<int64_t> next_start;          // when the schedule is due again
-  std::optional<cron::FailedRun> failed_run;  // to be recorded together with the status
+  std::optional<cron::FailedRun> failed_run;  // to be recorded
   std::optional<int64_t> overdue_at;          // when the next of the active runs is overdue
   struct Event {
     bool warning = false;

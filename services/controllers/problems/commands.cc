@@ -26,14 +26,17 @@ auto objects_in(const kit::Informer& informer, const std::string& ns) {
                                all.lower_bound(std::pair(ns + '\0', std::string())));
 }
 
-bool is_of_job(const Object& pod) {
-  const auto owner = diagnosis::owner_key(pod);
-  return owner && owner->kind->builtin_name() == "Job";
+// Pods of Jobs, of CI runners and the like come and go, and serve nobody.
+bool is_task(const Object& pod) {
+  const std::string_view policy =
+      text_of(get(pod.as<core::v1::Pod>()->spec(), &core::v1::PodSpec::restart_policy));
+  return !policy.empty() && policy != "Always";
 }
 
 bool is_expected_outage(const Object& problem) {
   return subscriptions::lull_of(problem) == subscriptions::Lull::kExpected &&
-         has_phrase(problem.field("spec.impact").value_or(""), phrase::kNoneServes);
+         subscriptions::is_outage("", problem.field("spec.reason").value_or(""),
+                                  problem.field("spec.impact").value_or(""));
 }
 
 // Adds what the containers show: an ordered stop or restart, or an end since the Pod began.
@@ -67,11 +70,15 @@ Commands::Commands(Shared& shared)
       releases_(shared.informers.of("kubus.io", "releases")),
       problems_(shared.informers.of("kubus.io", "problems")) {
   pods_.on_change([this](const kit::Informer::Change& c) {
-    if (!c.now && c.before && !is_of_job(c.before)) on_removal(c.before);
+    if (!c.now && c.before && !is_task(c.before)) on_removal(c.before);
   });
   nodes_.on_change([this](const kit::Informer::Change& c) {
     if (c.before) shutdowns_.erase(std::string(c.before.name()));
-    if (const auto absence = nodes::absence_of(c.now); absence && absence->is_planned)
+    // A clock that is far ahead must not excuse the node until then.
+    constexpr int64_t kMaxLead = 60;
+    const auto absence = nodes::absence_of(c.now);
+    if (absence && absence->is_planned &&
+        absence->to.value_or(absence->from) < clock_.wall_seconds() + kMaxLead)
       shutdowns_.emplace(c.now.name(), *absence);
   });
 }
@@ -124,7 +131,7 @@ const std::vector<PodCourse>& Commands::pods_in(const std::string& ns) {
   for (const auto& [key, pod] : objects_in(pods_, ns)) {
     const auto* status = pod.as<core::v1::Pod>()->status();
     const std::string_view phase = text_of(get(status, &PodStatus::phase));
-    if (!is_of_job(pod) && phase != "Succeeded" && phase != "Failed")
+    if (!is_task(pod) && phase != "Succeeded" && phase != "Failed")
       entry->second.push_back(course_of(pod));
   }
   for (const auto& [where, course] : removed_) {
@@ -134,7 +141,7 @@ const std::vector<PodCourse>& Commands::pods_in(const std::string& ns) {
 }
 
 // Compose stops the containers of a Pod, and Kubernetes' tools scale to zero.
-Surroundings::Backends Commands::backends_of(diagnosis::View& view, const Object& route) {
+bool Commands::has_stopped_backends(diagnosis::View& view, const Object& route) {
   const std::vector<PodCourse>& pods = pods_in(std::string(route.ns()));
   auto is_stopped = [&](const Object& workload) {
     const std::string name = fmt::format("{}/{}", workload.kind().singular, workload.name());
@@ -145,10 +152,7 @@ Surroundings::Backends Commands::backends_of(diagnosis::View& view, const Object
            (std::ranges::any_of(pods, rests) && std::ranges::none_of(pods, runs));
   };
   const diagnosis::View::Objects backends = diagnosis::workloads_behind_route(view, route);
-  using enum Surroundings::Backends;
-  return backends.empty()                            ? kAbsent
-         : std::ranges::all_of(backends, is_stopped) ? kStopped
-                                                     : kWanted;
+  return !backends.empty() && std::ranges::all_of(backends, is_stopped);
 }
 
 int64_t Commands::explain(diagnosis::View& view, const Object& subject,
@@ -163,7 +167,7 @@ int64_t Commands::explain(diagnosis::View& view, const Object& subject,
       around.shutdowns.push_back(shutdown);
   }
   if (finding.reason == diagnosis::Reason::kRequestsFailing) {
-    around.backends = backends_of(view, subject);
+    around.has_stopped_backends = has_stopped_backends(view, subject);
     around.has_expected_outage = std::ranges::any_of(
         objects_in(problems_, ns), [](const auto& one) { return is_expected_outage(one.second); });
   }

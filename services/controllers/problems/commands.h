@@ -28,7 +28,7 @@ class Commands {
  private:
   PodCourse course_of(const Object& pod) const;
   const std::vector<PodCourse>& pods_in(const std::string& ns);
-  Surroundings::Backends backends_of(diagnosis::View& view, const Object& route);
+  bool has_stopped_backends(diagnosis::View& view, const Object& route);
   void on_removal(const Object& pod);
 
   bus::Clock& clock_;

@@ -49,6 +49,8 @@ class Expectation {
   }
 
  private:
+  bool is_new() const { return start_ < around_.created + kEcho; }
+
   int64_t by_any_shutdown(int64_t start) const {
     int64_t out = 0;
     for (const auto& shutdown : around_.shutdowns)
@@ -77,15 +79,14 @@ class Expectation {
 
   int64_t by_companions() const {
     using enum Reason;
-    const bool is_new = start_ < around_.created + kEcho;
-    if (around_.backends == Surroundings::Backends::kStopped) return start_ + kLongest;
+    if (around_.has_stopped_backends) return start_ + kLongest;
     // The workload may need several tries after its own cause has gone.
     if (around_.has_expected_outage) return while_it_lasts();
-    if (reason_ == kNotReady && is_new) return start_ + kHarmlessSlowStart;
+    if (reason_ == kNotReady && is_new()) return start_ + kHarmlessSlowStart;
     if (reason_ == kNoBackends && around_.awaits_release) return while_it_lasts();
     const bool lacks_companion = reason_ == kNoBackends ||
-                                 around_.backends == Surroundings::Backends::kAbsent ||
-                                 (is_new && is_one_of(reason_, {kNotServed, kVolumeMissing}));
+
+                                 (is_new() && is_one_of(reason_, {kNotServed, kVolumeMissing}));
     return lacks_companion ? start_ + kCompanion : 0;
   }
 
@@ -114,8 +115,9 @@ class Expectation {
       case Stage::kStarting:
         if (pod.reason == Reason::kUnschedulable && by_any_shutdown(pod.began) > now_)
           return by_any_shutdown(pod.began);
-        return now_ < pod.began + (pod.reason ? kHarmlessSlowStart : kLongest) ? while_it_lasts()
-                                                                               : 0;
+        if (now_ >= pod.began + (pod.reason ? kHarmlessSlowStart : kLongest)) return 0;
+        // A subject that has worked before has visitors who lose something.
+        return is_new() ? while_it_lasts() : start_ + kSlowStart;
       case Stage::kStarted:
         return after_return(pod.changed);
       case Stage::kLeaving:

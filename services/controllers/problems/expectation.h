@@ -33,21 +33,19 @@ struct PodCourse {
 };
 
 struct Surroundings {
-  // The workloads behind a route whose requests fail. Somebody may have stopped or deleted all.
-  enum class Backends : uint8_t { kWanted, kStopped, kAbsent };
-
   std::string subject;  // named like a workload
   int64_t created = 0;
   bool is_critical = false;
   std::optional<PodCourse> witness = {};       // the finding's Pod
   std::vector<nodes::Absence> shutdowns = {};  // a node's own, or else those of all nodes
-  Backends backends = Backends::kWanted;
-  bool has_expected_outage = false;  // of a workload in the namespace of such a route
-  bool awaits_release = false;       // one is at work in the namespace
+  // For a route whose requests fail: somebody has stopped all its workloads, or a workload or
+  // Service of its namespace has an outage that is expected.
+  bool has_stopped_backends = false, has_expected_outage = false;
+  bool awaits_release = false;  // one is at work in the namespace
 };
 
 // Returns the time until which the finding is no reason for an alarm; it may have passed. `pods`:
-// those of the subject's namespace, without those of Jobs.
+// those of the subject's namespace, without those that run to completion.
 int64_t expected_until(const diagnosis::Finding& finding, const Surroundings& surroundings,
                        const std::vector<PodCourse>& pods, int64_t now);
 

@@ -48,6 +48,8 @@ TEST_F(ExpectationTest, ClientsMayFailUntilTheirNextTryAfterTheDatabaseHasStarte
   pods = {{"db", Stage::kStarting, kStart}};
   EXPECT_EQ(patience(Reason::kCrashing), 100);
   EXPECT_EQ(patience(Reason::kOutOfMemory), 0);
+  EXPECT_EQ(patience(Reason::kCrashing, 200), 100);
+  around.created = kStart;
   EXPECT_EQ(patience(Reason::kCrashing, 200), 215);
   EXPECT_EQ(patience(Reason::kCrashing, 599), 600);
   pods = {{"db", Stage::kStarted, kStart, kStart + 150}};
@@ -76,7 +78,7 @@ TEST_F(ExpectationTest, AServiceWaitsForItsWorkloadAndARouteForOneThatIsStopped)
   EXPECT_EQ(patience(Reason::kNoBackends), 50);
   around.awaits_release = true;
   EXPECT_EQ(patience(Reason::kNoBackends, 300), 315);
-  around.backends = Surroundings::Backends::kStopped;
+  around.has_stopped_backends = true;
   EXPECT_EQ(patience(Reason::kRequestsFailing), 600);
 }
 

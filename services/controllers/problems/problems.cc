@@ -43,6 +43,8 @@ constexpr bus::Duration kLinger = seconds(2), kLingerOfRestarts = seconds(15),
 constexpr bus::Duration kMaxWaitForProof = std::chrono::minutes(10);
 // The pause between two writes of a Problem doubles while its meaning keeps changing.
 constexpr bus::Duration kFirstPause = seconds(1), kMaxPause = seconds(60);
+// Whatever the commands and clocks do.
+constexpr bus::Duration kMaxExpected = std::chrono::minutes(15);
 // For nodes to report after a time without a leader. No finding of a long wait needs less.
 constexpr int64_t kCatchUpSeconds = 30;
 
@@ -56,6 +58,8 @@ bool is_long_wait(const diagnosis::Finding& finding) {
     case kDeletionStuck:
     case kStandbyAtRisk:
       return true;
+    case kNotDelivering:
+      return finding.message == diagnosis::kSenderAdvice;
     case kCannotStart:
       return finding.message == diagnosis::kBeingCreated ||
              finding.message == diagnosis::kNotStarted;
@@ -135,6 +139,12 @@ void set_lull(Lull lull, json::object* problem) {
       lull == Lull::kNone ? json::value() : json::value(name_of(lull));
 }
 
+void patch_lull(kit::Pass& pass, const Object& problem, Lull lull) {
+  json::object patch;
+  set_lull(lull, &patch);
+  pass.merge_patch(problem.key(), json::serialize(patch), "", problem.uid());
+}
+
 }  // namespace
 
 class Problems : public Controller {
@@ -156,6 +166,7 @@ class Problems : public Controller {
     std::optional<int64_t> generation;  // of the subject when its Problem opened
     bool inherited = false;             // from an earlier leader
     bus::Duration pause = kFirstPause;
+    std::optional<bus::Instant> expected_since;
     int64_t expected_until = 0;  // a command's traces can vanish before its consequences do
   };
 
@@ -297,9 +308,13 @@ Lull Problems::lull_for(kit::Pass& pass, const Object& subject, const diagnosis:
   const bool is_loop = finding.reason != diagnosis::Reason::kRestarted;
   if (finding.is_recovering && (is_loop || !subject.kind().namespaced)) return Lull::kRecovering;
   const int64_t now = clock_.wall_seconds();
-  int64_t& until = paces_[pass.key()].expected_until;
+  Pace& pace = paces_[pass.key()];
+  if (!pace.expected_since || pace.expected_until < now - kCheckSeconds)
+    pace.expected_since = clock_.now();
+  int64_t& until = pace.expected_until;
   until =
       std::max(until, commands_.explain(view_, subject, finding, is_critical(subject, finding)));
+  if (clock_.now() - *pace.expected_since >= kMaxExpected) until = std::min(until, now);
   // Without further traffic, these findings outlast their fault.
   int64_t last_shown = now;
   if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
@@ -332,7 +347,7 @@ bool Problems::is_still_there(const Object& problem, const Object& subject) {
   return finding && means_the_same(problem, subject, *finding, kinds_);
 }
 
-// A Problem that has caused an alarm never becomes expected. A change of the lull is urgent.
+// A subject that has failed without a break never becomes expected. A change of the lull is urgent.
 void Problems::follow(kit::Pass& pass, const Object& problem, const Object& subject,
                       const diagnosis::Finding& finding) {
   const Lull before = subscriptions::lull_of(problem);
@@ -383,10 +398,14 @@ void Problems::resolve(kit::Pass& pass, const Object& problem, const Object& sub
   bool restarts = spec && diagnosis::is_restart_reason(text_of(spec->reason()));
   view_.moment().patient = true;
   std::optional<Ending> ending = ending_for(problem, subject);
+  const Lull lull = subscriptions::lull_of(problem);
   if (!ending) {
     pace.proven.reset();
     bool overdue = clock_.now() - *pace.resolved >= kMaxWaitForProof;
-    return overdue ? end_problem(pass, problem, Ending::kUnconfirmed) : pass.again_after(kLinger);
+    if (overdue) return end_problem(pass, problem, Ending::kUnconfirmed);
+    // Its Pods have been replaced by some that are still starting.
+    if (lull == Lull::kRecovering) patch_lull(pass, problem, Lull::kExpected);
+    return pass.again_after(kLinger);
   }
   if (pace.proven < pace.resolved) pace.proven = clock_.now();
   bus::Duration linger = restarts ? kLingerOfRestarts : kLinger;
@@ -396,11 +415,8 @@ void Problems::resolve(kit::Pass& pass, const Object& problem, const Object& sub
   bus::Duration left = linger - (clock_.now() - *pace.proven);
   if (left <= bus::Duration(0)) return end_problem(pass, problem, *ending);
   pass.again_after(left);
-  if (!restarts || *ending != Ending::kRecovered || subscriptions::lull_of(problem) != Lull::kNone)
-    return;
-  json::object patch;
-  set_lull(Lull::kRecovering, &patch);
-  pass.merge_patch(problem.key(), json::serialize(patch), "", problem.uid());
+  if (restarts && *ending == Ending::kRecovered && lull == Lull::kNone)
+    patch_lull(pass, problem, Lull::kRecovering);
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

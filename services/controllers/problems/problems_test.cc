@@ -133,7 +133,7 @@ TEST_F(ProblemsTest, ReportsAnAbsenceThatNoControllerHasSeen) {
   come_back(true);
   EXPECT_EQ(after(100), "");
   come_back(false);
-  EXPECT_EQ(after(1), "node.a Restarted: The machine was away without a shutdown, and is back;");
+  EXPECT_EQ(after(1), "node.a Restarted: It was away without a planned shutdown, and is back;");
   EXPECT_EQ(after(65), "");
   put("nodes", "a", R"("status":{)" + condition("Ready", "Unknown") + "}");
   EXPECT_NE(after(300), "");

@@ -18,6 +18,9 @@ inline constexpr const char* kStartupFails = "the startup probe fails";
 inline constexpr const char* kReadinessFails = "the readiness probe fails";
 inline constexpr const char* kNotPlaced = " hasn't placed it";  // follows the scheduler's name
 inline constexpr const char* kBeingCreated = "the container is still being created";
+// The message if the sender of Subscriptions is silent.
+inline constexpr const char* kSenderAdvice =
+    "see `kubus doctor` and logs/subscriptions.log on the control plane";
 
 using Verdict = std::optional<Finding>;
 

@@ -278,7 +278,7 @@ Verdict check_absence(View& view, const Object& node) {
       view.moment().reached(*absence->to + kRestartSeconds))
     return {};
   Finding out = finding_of(node, Reason::kRestarted,
-                           "The machine was away without a shutdown, and is back", absence->from);
+                           "It was away without a planned shutdown, and is back", absence->from);
   out.is_recovering = true;
   return out;
 }

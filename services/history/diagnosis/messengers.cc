@@ -20,7 +20,7 @@ Verdict check_sender(View& view, const Object& subscription) {
   }
   if (!since) return {};
   Finding out = finding_of(subscription, Reason::kNotDelivering, kImpact, *since);
-  out.message = "see `kubus doctor` and logs/subscriptions.log on the control plane";
+  out.message = kSenderAdvice;
   return out;
 }
 

@@ -420,7 +420,8 @@ class WorkloadReader {
   Object working_pod_;
 };
 
-Verdict recorded_failure(const Object& cron_job, int64_t success) {
+Verdict recorded_failure(const Object& cron_job, int64_t success, int64_t now) {
+  constexpr int64_t kMaxClockLead = 600;
   constexpr std::array kImpacts{
       "Its last run has failed", "A run was replaced or deleted before it ended",
       "A run hangs: it goes on long after the next one was due",
@@ -428,6 +429,8 @@ Verdict recorded_failure(const Object& cron_job, int64_t success) {
   static_assert(kImpacts.size() == cron::FailedRun::kOutcomes.size());
   const auto run = cron::FailedRun::parse(cron_job.annotation(cron::kFailedRun).value_or(""));
   if (!run || run->time < success || cron_job.field("spec.suspend") == "true") return {};
+  // A copy of the manifest has the annotation too, and a clock may have been ahead.
+  if (run->time < creation_of(cron_job) || run->time > now + kMaxClockLead) return {};
   return finding_of(cron_job, Reason::kJobFailed, kImpacts.at(static_cast<size_t>(run->outcome)),
                     run->time);
 }
@@ -451,7 +454,7 @@ Verdict check_cron_job(View& view, const Object& cron_job) {
     out->subject = cron_job.key();
     return out;
   }
-  return recorded_failure(cron_job, success);
+  return recorded_failure(cron_job, success, view.moment().now);
 }
 
 }  // namespace

@@ -110,8 +110,10 @@ class Rules {
     auto stands = [](const auto& entry) { return entry.second->mark == Mark::kAlarm; };
     auto reports = [&](const Line& line) {
       const bool is_of_machine = line.application == kMachines && was_harmed(kMachines, from, to);
+      // Without controllers, an outage leaves no Problem. People learn that alerts were impossible.
+      const bool is_of_alerts = line.application == kApplications && !at(from + kOutage).can_alert;
       return line.time >= from && line.time <= to &&
-             (line.application == application || is_of_machine);
+             (line.application == application || is_of_machine || is_of_alerts);
     };
     return std::ranges::any_of(last_lines(application, from), stands) ||
            std::ranges::any_of(lines_, reports);

@@ -5086,29 +5086,29 @@ type SubscriptionImpersonator struct {
 }
 
 type SubscriptionIncident struct {
-	Subject    string `json:"subject,omitempty" fb:"0"`
-	Group      string `json:"group,omitempty" fb:"1"`
-	Role       string `json:"role,omitempty" fb:"2"`
-	Phase      string `json:"phase,omitempty" fb:"3"`
-	Critical   bool   `json:"critical,omitempty" fb:"4"`
-	Reason     string `json:"reason,omitempty" fb:"5"`
-	Since      int64  `json:"since,omitempty" fb:"6"`
-	Revision   int64  `json:"revision,omitempty" fb:"7"`
-	Began      int64  `json:"began,omitempty" fb:"8"`
-	Ended      int64  `json:"ended,omitempty" fb:"9"`
-	Recovery   int64  `json:"recovery,omitempty" fb:"10"`
-	Streak     int64  `json:"streak,omitempty" fb:"11"`
-	Relapse    bool   `json:"relapse,omitempty" fb:"12"`
-	Echo       bool   `json:"echo,omitempty" fb:"13"`
-	First      int64  `json:"first,omitempty" fb:"14"`
-	Failures   int64  `json:"failures,omitempty" fb:"15"`
-	Crashed    int64  `json:"crashed,omitempty" fb:"16"`
-	Crashes    int64  `json:"crashes,omitempty" fb:"17"`
-	Told       string `json:"told,omitempty" fb:"18"`
-	ToldReason string `json:"toldReason,omitempty" fb:"19"`
-	ToldAt     int64  `json:"toldAt,omitempty" fb:"20"`
-	Alarms     int64  `json:"alarms,omitempty" fb:"21"`
-	Owed       string `json:"owed,omitempty" fb:"22"`
+	Subject        string `json:"subject,omitempty" fb:"0"`
+	Group          string `json:"group,omitempty" fb:"1"`
+	Role           string `json:"role,omitempty" fb:"2"`
+	Phase          string `json:"phase,omitempty" fb:"3"`
+	Critical       bool   `json:"critical,omitempty" fb:"4"`
+	Reason         string `json:"reason,omitempty" fb:"5"`
+	Since          int64  `json:"since,omitempty" fb:"6"`
+	Revision       int64  `json:"revision,omitempty" fb:"7"`
+	Began          int64  `json:"began,omitempty" fb:"8"`
+	Ended          int64  `json:"ended,omitempty" fb:"9"`
+	Recovery       int64  `json:"recovery,omitempty" fb:"10"`
+	Streak         int64  `json:"streak,omitempty" fb:"11"`
+	Relapse        bool   `json:"relapse,omitempty" fb:"12"`
+	Echo           bool   `json:"echo,omitempty" fb:"13"`
+	First          int64  `json:"first,omitempty" fb:"14"`
+	Failures       int64  `json:"failures,omitempty" fb:"15"`
+	Crashed        int64  `json:"crashed,omitempty" fb:"16"`
+	Crashes        int64  `json:"crashes,omitempty" fb:"17"`
+	Reported       string `json:"reported,omitempty" fb:"18"`
+	ReportedReason string `json:"reportedReason,omitempty" fb:"19"`
+	ReportedAt     int64  `json:"reportedAt,omitempty" fb:"20"`
+	Alarms         int64  `json:"alarms,omitempty" fb:"21"`
+	Pending        string `json:"pending,omitempty" fb:"22"`
 }
 
 type SubscriptionMemory struct {
