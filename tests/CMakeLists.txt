@@ -131,6 +131,7 @@ e2e_test(e2e_subscription_proxy ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscription_pro
 e2e_test(e2e_subscription_sources ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscription_sources.sh)
 e2e_test(e2e_targets ${CMAKE_CURRENT_SOURCE_DIR}/e2e/targets.sh SKIP DOWNLOADS)
 e2e_test(e2e_alerts ${CMAKE_CURRENT_SOURCE_DIR}/e2e/alerts.sh SKIP)
+e2e_test(e2e_alerts_commands ${CMAKE_CURRENT_SOURCE_DIR}/e2e/alerts_commands.sh SKIP)
 e2e_test(e2e_webhooks ${CMAKE_CURRENT_SOURCE_DIR}/e2e/webhooks.sh)
 e2e_test(e2e_durable ${CMAKE_CURRENT_SOURCE_DIR}/e2e/durable.sh)
 e2e_test(e2e_pod_parts ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_parts.sh SKIP)

@@ -106,8 +106,6 @@ PodCourse Commands::course_of(const Object& pod) const {
                                   sandbox ? sandbox->last_transition_time().value_or(0) : 0),
                 .changed = last ? last->last_transition_time().value_or(0) : 0,
                 .reason = diagnosis::state_of(pod, moment).reason};
-  const auto shutdown = shutdowns_.find(text_of(get(whole->spec(), &core::v1::PodSpec::node_name)));
-  if (shutdown != shutdowns_.end()) out.shutdown = shutdown->second;
   read_containers(whole->status(), &out);
 
   // One that becomes ready long after its start has failed in between.
@@ -121,6 +119,11 @@ PodCourse Commands::course_of(const Object& pod) const {
   } else if (was_ready || out.reason == diagnosis::Reason::kNodeLost) {
     out.stage = Stage::kFailing;
   }
+  const auto shutdown = shutdowns_.find(text_of(get(whole->spec(), &core::v1::PodSpec::node_name)));
+  if (shutdown == shutdowns_.end()) return out;
+  const int64_t returned = shutdown->second.to.value_or(INT64_MAX);
+  const bool is_back = (ready != nullptr || was_ready) && out.changed >= returned;
+  if (!is_back && diagnosis::creation_of(pod) <= returned) out.shutdown = shutdown->second;
   return out;
 }
 

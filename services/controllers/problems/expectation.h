@@ -29,7 +29,7 @@ struct PodCourse {
   int64_t changed = 0;
   int64_t running_since = 0;  // of its youngest container; 0: one doesn't run
   std::optional<diagnosis::Reason> reason = {};
-  std::optional<nodes::Absence> shutdown = {};  // the latest of its node, if that was planned
+  std::optional<nodes::Absence> shutdown = {};  // of its node, until it has been ready again
 };
 
 struct Surroundings {

@@ -239,6 +239,25 @@ class Rules {
     return false;
   }
 
+  // Whether there is a message at that time. Rule 2 forces one for a part that has long been well
+  // while another still fails, so that one doesn't count.
+  bool counts(Application application, int time) const {
+    auto is_now = [&](const Line& l) { return l.time == time && l.application == application; };
+    auto is_forced = [&](const Line& line) {
+      for (int subject = 0; subject < kSubjects; ++subject) {
+        auto fails = [&](const Second& s) { return s.conditions.at(subject) != Condition::kWell; };
+        if (name_of(subject) == line.subject)
+          return line.mark == Mark::kEnd && !ever(time - kSteady + 2 * kLag, time, fails);
+      }
+      return false;
+    };
+    auto stands = [](const auto& entry) { return entry.second->mark != Mark::kEnd; };
+    return std::ranges::any_of(lines_, [&](const Line& line) {
+      return is_now(line) &&
+             !(is_forced(line) && std::ranges::any_of(last_lines(application, time), stands));
+    });
+  }
+
   // After the message about its end, an incident can't have further ones. So a fault then begins a
   // new one, if it is the first to do so in that hour, or lasts so long that rule 1 nearly applies.
   void check_count(Application application) {
@@ -254,8 +273,7 @@ class Rules {
       } else if (is_old) {
         continue;
       }
-      auto is_now = [&](const Line& l) { return l.time == time && l.application == application; };
-      if (std::ranges::any_of(lines_, is_now) && ++posts == kMaxPosts + 1)
+      if (counts(application, time) && ++posts == kMaxPosts + 1)
         violate(4, time, fmt::format("a fifth message for the incident that began at {}", began));
     }
   }
