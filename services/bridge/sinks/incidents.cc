@@ -305,10 +305,11 @@ std::vector<Incidents::Report> Incidents::due(int64_t now) const {
   for (const Message& message : ready_) out.push_back({message});
   for (const Scheduled& one : all) {
     const auto [group, alarms] = kind_of(one);
-    const int64_t lead = one.own.news == News::kEnd ? kGather : kLateEvent;
-    const bool joins_alarm = leaving.contains({group, true}) &&
-                             one.own.due <= now + (alarms ? kLateEvent : 0) &&
-                             (alarms || !visitors_fail(*one.subject));
+    const int64_t lead = one.own.news == News::kEnd ? kAftermath : kLateEvent;
+    const bool joins_alarm =
+        leaving.contains({group, true}) &&
+        one.own.due <= now + (one.own.news == News::kLasting ? kLateEvent : 0) &&
+        (alarms || !visitors_fail(*one.subject));
     const bool joins_end = !alarms && leaving.contains({group, false}) && one.own.due <= now + lead;
     if (joins_alarm || joins_end) out.push_back(report_for(*one.subject, one.own.news));
   }

@@ -54,6 +54,22 @@ TEST_F(Requests, FailuresRaiseAnAlarmAtAnyRateUntilTheyEnd) {
   }
 }
 
+TEST_F(Requests, FourRequestsThatHangRaiseAnAlarm) {
+  for (auto [status, seconds] : {std::pair(504, 60), {499, 10}, {200, 60}}) {
+    detector_ = {};
+    run(120, {2});
+    const int64_t start = now_;
+    Tally hanging;
+    hanging.count(status, 1000 * static_cast<uint64_t>(seconds));
+    for (int i = 0; i < 4; ++i) {
+      EXPECT_FALSE(detector_.alarm());
+      detector_.add(now_ = start + seconds + 12 * i, {{"/cart", hanging}}, false);
+    }
+    EXPECT_EQ(detector_.alarm().has_value(), status != 200) << "a long poll is answered";
+    EXPECT_LE(detector_.alarm().value_or(Alarm()).since, start);
+  }
+}
+
 TEST_F(Requests, HarmlessDaysRaiseNoAlarm) {
   for (uint64_t seed = 0; seed < 10; ++seed)
     EXPECT_EQ(testing::HarmlessDay(seed).count_alarms(), 0) << seed;
