@@ -6,9 +6,9 @@ namespace kubus::bridge {
 namespace {
 
 constexpr int64_t kHour = 3600, kDay = 24 * kHour;
-// Either means an outage of up to a minute: probes take up to half a minute to notice one, whereas
-// a crash shows at once, and its end only after ten seconds.
-constexpr int64_t kLasting = 30, kLastingCrash = 60;
+// Either means an outage of up to a minute: probes take up to half a minute to notice one, and a
+// crash shows within ten seconds.
+constexpr int64_t kLasting = 30, kLastingCrash = 45;
 // A Problem that ends can be replaced by another one at once.
 constexpr int64_t kHandOver = 2;
 // Leaves room for one more correction and for the end, which makes four messages.
