@@ -75,6 +75,23 @@ TEST_F(KubeletPauseTest, AShutdownIsNoCrashAndTheNodeRecordsIt) {
   EXPECT_GE(absence.to.value_or(0) - absence.from, 300);
 }
 
+TEST_F(KubeletPauseTest, ARunThatWasRestartedOnRequestIsNoCrashAtTheNextRequest) {
+  create("web", R"({"containers":[{"name":"c","image":"web:1"}]})");
+  ASSERT_TRUE(gets_ready("web"));
+  auto restart = [&] {
+    json::value v = codec::to_value(kind("pods"), store_.find(pod("web")).bytes());
+    v.at("metadata").as_object()["annotations"] = {
+        {"restart.kubus.io/c", container("web").at("containerID")}};
+    store_.put(kind("pods"), "default", v);
+  };
+  restart();
+  ASSERT_TRUE(runs_again("web"));
+  runtime_.refuse_stops(true);
+  restart();
+  world_.run_for(seconds(5));
+  EXPECT_EQ(container("web").at("lastState").at_pointer("/terminated/reason"), "Stopped");
+}
+
 TEST_F(KubeletPauseTest, OnlyALongAbsenceWithoutAShutdownIsUnplanned) {
   auto return_after = [&](seconds time) {
     world_.run_for(seconds(30));

@@ -88,7 +88,7 @@ std::string image_in(const json::object& state, const DesiredContainer& c,
 void note_request(const DesiredContainer& c, const ContainerMemory& m, const ContainerStatus* run,
                   json::value* state) {
   json::value* end = state->as_object().if_contains("terminated");
-  if (end && (ends_on_request(c, *run) || run->id == m.interrupted_run))
+  if (end && (ends_on_request(c, *run) || run->id == m.stopped_run))
     end->at("reason") = agents::kStoppedReason;
 }
 

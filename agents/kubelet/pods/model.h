@@ -127,7 +127,7 @@ struct ContainerMemory {
   Backoff cleanup;                  // of its runs
   Resized resized;
   RunMemory run;
-  std::string interrupted_run;    // the latest run that a shutdown of the machine has ended
+  std::string stopped_run;        // the latest run that a request or a shutdown has ended
   std::string back_off_recorded;  // the run for which a BackOff Event was sent
 
   // Null: nothing is known about that run.

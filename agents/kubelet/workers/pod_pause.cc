@@ -85,14 +85,16 @@ void PodWorkers::read_interrupted(const std::string& uid, Worker& worker) const 
 }
 
 void PodWorkers::repeat_interrupted(Worker& worker, const ObservedPod& observed) {
-  if (worker.interrupted.empty()) return;
   for (const DesiredContainer& c : worker.desired.containers) {
     const ContainerStatus* run = observed.latest(c.name);
-    if (!run || !ended(*run) || !worker.interrupted.contains(run->id)) continue;
+    if (!run || !ended(*run)) continue;
+    // The next request replaces this one while the status still shows the run.
+    if (ends_on_request(c, *run)) worker.memory.containers[c.name].stopped_run = run->id;
+    if (!worker.interrupted.contains(run->id)) continue;
     // The view of the runtime lags: the container may have finished its work before the pause.
     if (run->finished_at > 0 && run->finished_at < worker.interrupted[run->id]) continue;
     worker.memory.containers[c.name].run = {.id = run->id, .again = true};
-    worker.memory.containers[c.name].interrupted_run = run->id;
+    worker.memory.containers[c.name].stopped_run = run->id;
   }
 }
 

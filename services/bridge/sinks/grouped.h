@@ -38,6 +38,7 @@ class Grouped final : public Target {
 
  private:
   static constexpr size_t kMaxItems = 4096;
+  static constexpr int64_t kOwnProblemSeconds = 20;  // ends within this time after a delivery
 
   static std::optional<Revision> earlier_of(std::optional<Revision> a, std::optional<Revision> b) {
     return a && b ? std::min(a, b) : std::max(a, b);
@@ -51,6 +52,11 @@ class Grouped final : public Target {
     if (!Target::first_held()) settled_ = {incidents_.memory(), incidents_.first_held()};
     if (!messages.empty()) settled_.held = earlier_of(settled_.held, messages.front().revision);
     for (const Message& m : messages) incidents_.add(m, now());
+    // A target that accepts the alarm about its own failure has just proven it wrong.
+    if (has_failed_) {
+      const auto& own = this->context();
+      incidents_.postpone(own.ns + "/subscription/" + own.name, now() + kOwnProblemSeconds);
+    }
     // Nothing counts as reported until the target accepts it. So an alarm that has waited for the
     // target is still dropped if its Problem ends.
     std::erase_if(unsent_, [this](const auto& report) { return !incidents_.is_current(report); });
@@ -59,7 +65,8 @@ class Grouped final : public Target {
     for (size_t i = 0; i < std::min(due.size(), Target::most_items()); ++i)
       batch.push_back(due[i].message);
     auto ended = [this, due = std::move(due), done = std::move(done)](Delivery delivery) {
-      if (!delivery.problem) return done(std::move(delivery));
+      has_failed_ = !delivery.problem;
+      if (has_failed_) return done(std::move(delivery));
       for (size_t i = 0; i < delivery.taken; ++i) incidents_.note_sent(due.at(i), now());
       unsent_.assign(due.begin() + static_cast<ptrdiff_t>(delivery.taken), due.end());
       // Until all is sent, the items stay in the route's queue, which bounds the memory.
@@ -107,7 +114,8 @@ class Grouped final : public Target {
   } settled_;
   std::vector<Incidents::Report> unsent_;  // the rest of what was due, if the target took a part
   size_t offered_ = 0;                     // items of the present delivery
-  size_t added_ = 0;  // items at the front of the route's queue that `incidents_` has
+  size_t added_ = 0;         // items at the front of the route's queue that `incidents_` has
+  bool has_failed_ = false;  // the last delivery
   std::unique_ptr<bus::Timer> timer_;
 };
 

@@ -57,6 +57,7 @@ void word_end(News news, const Incident& it, Message* m) {
   } else {
     return;
   }
+  m->critical = news == News::kPast && it.is_critical;
   m->sentence.words(kDetailsWords).value(m->command);
 }
 

@@ -208,11 +208,16 @@ void Incidents::report_gap(int64_t now) {
   latest_.clear();
 }
 
+void Incidents::postpone(const std::string& subject, int64_t until) {
+  if (const auto latest = latest_.find(digest_of(salt_, subject)); latest != latest_.end())
+    latest->second.not_before = until;
+}
+
 void Incidents::prune(int64_t now) {
   constexpr int64_t kDay = 86'400;
   started_ = std::min(started_, now);
   for (auto& [subject, one] : memory_.subjects) one.incident.limit_times(now);
-  for (auto& [subject, one] : latest_) one.not_before = std::min(one.not_before, now + kInFlight);
+  for (auto& [subject, one] : latest_) one.not_before = std::min(one.not_before, now + kGather);
   std::erase_if(memory_.subjects, [&](const auto& one) {
     const Incident& it = one.second.incident;
     // The route has passed the event from which its message would be written.
@@ -243,7 +248,8 @@ std::map<std::string, Incidents::Group> Incidents::groups() const {
       if (one.group != kMachines)
         group.outage_end = std::max(group.outage_end, fails ? it.began + 2 * kMaxHold : it.ended);
     }
-    if (fails && one.role != Role::kMachine) group.failing = std::max(group.failing, it.began);
+    const bool is_open = fails || (stands && it.phase == Phase::kExpected);
+    if (is_open && one.role != Role::kMachine) group.failing = std::max(group.failing, it.began);
     // The Problems of a lost machine's workloads open only some time after its own.
     if (fails && one.role == Role::kMachine)
       group.last_end = std::max(group.last_end, it.began + kGather);

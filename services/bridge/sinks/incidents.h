@@ -33,6 +33,8 @@ class Incidents {
 
   // Takes the messages in the order of their revisions.
   void add(Message message, int64_t now);
+  // Holds the message about a subject, as from subject_of(), until then.
+  void postpone(const std::string& subject, int64_t until);
   // Drops what is no longer needed.
   void prune(int64_t now);
   // Returns what is to be sent now. Nothing counts as reported before note_sent().

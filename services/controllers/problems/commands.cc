@@ -7,6 +7,7 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "services/common/host/node/container_options.h"
+#include "services/common/kinds/cron/failed_run.h"
 #include "services/common/kinds/releases/releases.h"
 #include "services/common/kinds/subscriptions/problems.h"
 #include "services/history/diagnosis/backends.h"
@@ -174,6 +175,9 @@ int64_t Commands::explain(diagnosis::View& view, const Object& subject,
     around.has_expected_outage = std::ranges::any_of(
         objects_in(problems_, ns), [](const auto& one) { return is_expected_outage(one.second); });
   }
+  const auto run = cron::FailedRun::parse(subject.annotation(cron::kFailedRun).value_or(""));
+  around.has_overdue_run = run && run->outcome == cron::FailedRun::Outcome::kOverdue &&
+                           finding.reason == diagnosis::Reason::kJobFailed && !finding.related;
   around.awaits_release = std::ranges::any_of(
       objects_in(releases_, ns), [](const auto& one) { return releasing::is_at_work(one.second); });
   return expected_until(finding, around, pods_in(ns), clock_.wall_seconds());

@@ -61,7 +61,8 @@ class Expectation {
   int64_t by_shutdowns() const {
     using enum Reason;
     const bool is_of_node = !around_.witness && is_one_of(reason_, {kNodeLost, kNodeNotReady});
-    const bool lacks_node = is_one_of(reason_, {kUnschedulable, kVolumeMissing, kStandbyAtRisk});
+    const bool lacks_node = around_.has_overdue_run ||
+                            is_one_of(reason_, {kUnschedulable, kVolumeMissing, kStandbyAtRisk});
     return std::max(is_of_node || lacks_node ? by_any_shutdown(start_) : 0,
                     around_.witness ? end_of_shutdown(around_.witness->shutdown, start_) : 0);
   }
@@ -104,7 +105,10 @@ class Expectation {
     }
     int64_t out = 0;
     for (const PodCourse& pod : pods) {
-      if (steady.contains(pod.workload)) continue;
+      // A later command can't have caused the finding.
+      if (steady.contains(pod.workload) ||
+          (pod.began > start_ + kCompanion && !pod.shutdown && by_any_shutdown(start_) == 0))
+        continue;
       out = std::max({out, end_of_shutdown(pod.shutdown, start_), by_neighbour(pod)});
     }
     return out;

@@ -41,7 +41,8 @@ struct Surroundings {
   // For a route whose requests fail: somebody has stopped all its workloads, or a workload or
   // Service of its namespace has an outage that is expected.
   bool has_stopped_backends = false, has_expected_outage = false;
-  bool awaits_release = false;  // one is at work in the namespace
+  bool has_overdue_run = false;  // of a CronJob
+  bool awaits_release = false;   // one is at work in the namespace
 };
 
 // Returns the time until which the finding is no reason for an alarm; it may have passed. `pods`:

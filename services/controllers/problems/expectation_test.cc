@@ -57,6 +57,11 @@ TEST_F(ExpectationTest, ClientsMayFailUntilTheirNextTryAfterTheDatabaseHasStarte
   EXPECT_EQ(patience(Reason::kRequestsFailing, 150), 165);
 }
 
+TEST_F(ExpectationTest, ALaterCommandExplainsNothing) {
+  pods = {{"db", Stage::kStarted, kStart + 90, kStart + 95}};
+  EXPECT_EQ(patience(Reason::kCrashing, 100), 0);
+}
+
 TEST_F(ExpectationTest, ARollingUpdateOfANeighbourExplainsNothing) {
   pods = {{"db", Stage::kStarting, kStart}, {"db", Stage::kStarted, 0, 10}};
   EXPECT_EQ(patience(Reason::kCrashing), 0);
@@ -68,6 +73,10 @@ TEST_F(ExpectationTest, AShutdownExplainsTenMinutesAndNoFaultAfterTheReturn) {
   around.shutdowns = {shutdown};
   for (const Reason reason : {Reason::kCrashing, Reason::kUnschedulable, Reason::kNodeLost})
     EXPECT_EQ(patience(reason), 590);
+  EXPECT_EQ(patience(Reason::kJobFailed), 0);
+  around.has_overdue_run = true;
+  EXPECT_EQ(patience(Reason::kJobFailed), 590);
+  around.has_overdue_run = false;
   around.witness = {"web", Stage::kFailing};
   EXPECT_EQ(patience(Reason::kNodeLost), 0) << "its Pod is on another node";
   pods[0].shutdown = {true, kStart - 200, kStart - 61};

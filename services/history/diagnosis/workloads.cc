@@ -424,7 +424,7 @@ Verdict recorded_failure(const Object& cron_job, int64_t success, int64_t now) {
   constexpr int64_t kMaxClockLead = 600;
   constexpr std::array kImpacts{
       "Its last run has failed", "A run was replaced or deleted before it ended",
-      "A run hangs: it goes on long after the next one was due",
+      "A run still goes on, long after the next one was due",
       "A run has missed its starting deadline", "The Job of a run can't be created"};
   static_assert(kImpacts.size() == cron::FailedRun::kOutcomes.size());
   const auto run = cron::FailedRun::parse(cron_job.annotation(cron::kFailedRun).value_or(""));

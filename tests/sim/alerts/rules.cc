@@ -207,6 +207,8 @@ class Rules {
 
   void check_cause(const Line& line) {
     if (line.application == kApplications) {
+      if (line.subject == "subscription/chat" && line.mark != Mark::kEnd)
+        violate(2, line.time, "the chat has accepted: " + line.text);
       if (!ever(line.time - kSteady - kLag, line.time,
                 [](const Second& s) { return !s.can_alert; }))
         violate(3, line.time, "alerts have worked, but: " + line.text);
