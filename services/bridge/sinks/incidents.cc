@@ -168,7 +168,8 @@ void Incidents::add_problem(Message message, int64_t now) {
       message.reason == diagnosis::name_of(Reason::kNodeLost) && one.role != Role::kMachine;
   const bool waits = has_company || now - seen.time > kLateEvent ||
                      (!message.opens && seen.time - seen.start > kGather);
-  latest_[subject] = {std::move(message), waits ? now + kInFlight : 0};
+  const int64_t wait = seen.time - seen.start > kCalmSeconds ? kLateEvent : kInFlight;
+  latest_[subject] = {std::move(message), waits ? now + wait : 0};
 }
 
 void Incidents::join_group(const Message& message, int64_t time, Remembered* one) const {

@@ -14,7 +14,8 @@ namespace kubus::requests {
 namespace {
 
 constexpr double kMaxEvidence = 4, kAlarmScore = 5 * kMaxEvidence;
-constexpr double kStallEvidence = kAlarmScore / 4, kMaxUsualForStalls = 0.2;
+// Four suffice, also with some good requests between them.
+constexpr double kStallEvidence = 6, kMaxUsualForStalls = 0.2;
 // New Pods are often slow for a while, and those of a new route may take minutes to start.
 constexpr double kSlowScore = 30 * kMaxEvidence, kNeverAnsweredScore = 150 * kMaxEvidence;
 constexpr int64_t kRoundSeconds = 600, kDaySeconds = 86'400;
@@ -28,11 +29,12 @@ double sum_from(const Watch::Counts& counts, size_t first) {
   return std::accumulate(counts.begin() + first, counts.end(), 0.0);
 }
 
-// Whether all requests of an interval have hung until their timeout, or until their clients left.
-bool hangs(const Tally& tally) {
+// Returns how many requests have hung until their timeout, or until their clients left. A tally
+// doesn't pair statuses with latencies, so slow answers beside other failures can count too.
+uint64_t hanging_in(const Tally& tally) {
   constexpr uint64_t kHangingMs = 5000;
-  return tally.total() > 0 && tally.successes() == 0 &&
-         tally.slower_than(bucket_of(kHangingMs)) == tally.total();
+  const uint64_t unanswered = tally.successes() == 0 ? tally.total() : tally.errors();
+  return std::min(unanswered, tally.slower_than(bucket_of(kHangingMs)));
 }
 
 // Other 4xx are left out: the share of errors would rise each time a scanner stops.
@@ -45,7 +47,7 @@ Watch::Counts counts_of(Signal signal, const Tally& tally) {
   }
   out[0] = static_cast<double>(tally.successes());
   out[1] = static_cast<double>(signal == Signal::kErrors ? tally.errors() : tally.missing_pages);
-  if (signal == Signal::kErrors && hangs(tally)) out[1] = static_cast<double>(tally.total());
+  if (signal == Signal::kErrors) out[1] = std::max(out[1], static_cast<double>(hanging_in(tally)));
   return out;
 }
 
@@ -66,9 +68,14 @@ void Watch::add(int64_t now, const Tally& tally, bool route_answers, bool after_
   if (first_answer) close();
   if (score_ > 0 && has_answered_ && !limit_.share && now - alarm_.since > kRoundSeconds)
     end_round(now);
-  // Clients that wait send few requests, and each ends long after the fault has begun.
-  const bool is_stall = alarm_.signal == Signal::kErrors && !limit_.share && hangs(tally);
-  if (score_ == 0) start_round(now - (is_stall ? static_cast<int64_t>(tally.mean_ms() / 1000) : 0));
+  // Clients that wait send few requests, and each ends long after the fault has begun. Pages that
+  // need no database still answer meanwhile.
+  const bool is_stall =
+      alarm_.signal == Signal::kErrors && !limit_.share && 4 * hanging_in(tally) >= tally.total();
+  if (score_ == 0)
+    start_round(now - (is_stall
+                           ? static_cast<int64_t>(tally.latency_sum_ms / hanging_in(tally) / 1000)
+                           : 0));
   if (score_ < kAlarmScore / 2) after_change_ = after_change;
 
   double bad = sum_from(counts, alarm_.bucket + 1), weight = std::min(1.0, kMaxWeight / all);

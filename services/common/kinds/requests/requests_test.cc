@@ -61,6 +61,7 @@ TEST_F(Requests, FourRequestsThatHangRaiseAnAlarm) {
     const int64_t start = now_;
     Tally hanging;
     hanging.count(status, 1000 * static_cast<uint64_t>(seconds));
+    if (status == 504) hanging.count(302, 1);
     for (int i = 0; i < 4; ++i) {
       EXPECT_FALSE(detector_.alarm());
       detector_.add(now_ = start + seconds + 12 * i, {{"/cart", hanging}}, false);
