@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 

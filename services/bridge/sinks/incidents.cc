@@ -313,10 +313,11 @@ std::vector<Incidents::Report> Incidents::due(int64_t now) const {
   for (const Scheduled& one : all) {
     const auto [group, alarms] = kind_of(one);
     const int64_t lead = one.own.news == News::kEnd ? kAftermath : kLateEvent;
-    const bool joins_alarm =
-        leaving.contains({group, true}) &&
-        one.own.due <= now + (one.own.news == News::kLasting ? kLateEvent : 0) &&
-        (alarms || !visitors_fail(*one.subject));
+    const bool has_lasted =
+        alarms && memory_.subjects.at(*one.subject).incident.began < now - 2 * kLateEvent;
+    const bool joins_alarm = leaving.contains({group, true}) &&
+                             one.own.due <= now + (has_lasted ? kLateEvent : 0) &&
+                             (alarms || !visitors_fail(*one.subject));
     const bool joins_end = !alarms && leaving.contains({group, false}) && one.own.due <= now + lead;
     if (joins_alarm || joins_end) out.push_back(report_for(*one.subject, one.own.news));
   }
