@@ -26,7 +26,6 @@ YAML
 }
 kubus up --hollow 1 --api-port 0 --bus-port 0 --allow-subscription-addresses $host/32 >/dev/null
 echo '{apiVersion: v1, kind: Namespace, metadata: {name: shop}}' | kubus apply -f - >/dev/null
-crash api "" >/dev/null
 eventually 30 "" curl -fs http://$host:8000/up http://$host/v1/health --fail-early
 
 say "E-mail needs TLS, a trusted certificate, a login and a permitted address"
@@ -85,6 +84,8 @@ kubus delete problem deployment.web -n shop >/dev/null
 eventually 30 "web resolved unconfirmed" cat "$got/json"
 eventually 30 "2 Problems in the last hour" kubus why deployment/web -n shop
 expect "(Crashing)" kubus why deployment/web -n shop
+crash api "" >/dev/null
+eventually 30 1 kubus get deployment api -n shop -o 'jsonpath={.status.readyReplicas}'
 refuse reverted crash api "kubus.io/fake-exit: 1 after 0s" --guard 1m
 eventually 30 "It has reverted a change, because deployment/api failed" phone hush
 kubus delete namespace shop >/dev/null

@@ -98,6 +98,8 @@ struct Incidents::Group {
 
   int64_t alarm_due(const Remembered& one, int64_t own) const {
     const Incident& it = one.incident;
+    // People must learn at once that the cluster has changed their application.
+    if (it.reason == diagnosis::name_of(Reason::kReverted)) return own;
     // Failing requests are news only if they outlast the outage that explains them.
     if (it.reported <= Reported::kFlapping && one.role == Role::kSymptom &&
         outage > it.began - kAftermath)
@@ -169,7 +171,10 @@ void Incidents::add_problem(Message message, int64_t now) {
   const bool waits = has_company || now - seen.time > kLateEvent ||
                      (!message.opens && seen.time - seen.start > kGather);
   const int64_t wait = seen.time - seen.start > kCalmSeconds ? kLateEvent : kInFlight;
-  latest_[subject] = {std::move(message), waits ? now + wait : 0};
+  // The Problems about a dead sender end soon after this one has started.
+  const bool may_be_refuted = message.reason == diagnosis::name_of(Reason::kNotDelivering);
+  latest_[subject] = {std::move(message), std::max(waits ? now + wait : 0,
+                                                   may_be_refuted ? started_ + kStaleAlarm : 0)};
 }
 
 void Incidents::join_group(const Message& message, int64_t time, Remembered* one) const {
