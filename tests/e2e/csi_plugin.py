@@ -20,6 +20,11 @@ STAGE_UNSTAGE_VOLUME, EXPAND_VOLUME = 1, 3
 data = Path(sys.argv[1])
 
 
+def report(*words: object) -> None:
+    """Writes one line at once, because calls run side by side."""
+    sys.stdout.write(" ".join(map(str, words)) + "\n")
+
+
 def field(number: int, value: int | str | bytes) -> bytes:
     """Encodes a number, a string or a message. Numbers and lengths must be below 128."""
     if isinstance(value, int):
@@ -67,31 +72,31 @@ def bind(source: Path, target: str) -> None:
 
 def stage(request: Message) -> bytes:
     mount = request.part(4).part(2)
-    print("stage", request.text(1), request.map(2), request.map(5), mount.text(1), mount.text(2), "mode", request.part(4).part(3).text(1))
+    report("stage", request.text(1), request.map(2), request.map(5), mount.text(1), mount.text(2), "mode", request.part(4).part(3).text(1))
     bind(data / request.text(1), request.text(3))
     return b""
 
 
 def publish(request: Message) -> bytes:
-    print("publish", request.text(1), request.map(7), request.map(8))
+    report("publish", request.text(1), request.map(7), request.map(8))
     bind(Path(request.text(3) or data / "inline"), request.text(4))
     return b""
 
 
 def unmount(call: str, request: Message) -> bytes:
-    print(call, request.text(1))
+    report(call, request.text(1))
     if is_mounted(request.text(2)):
         subprocess.run(["/bin/busybox", "umount", request.text(2)], check=True)
     return b""
 
 
 def expand(request: Message) -> bytes:
-    print("expand", request.text(1), request.part(3).text(1))
+    report("expand", request.text(1), request.part(3).text(1))
     return b""
 
 
 def registered(status: Message) -> bytes:
-    print("registered" if status.text(1) == "1" else status.text(2))
+    report("registered" if status.text(1) == "1" else status.text(2))
     return b""
 
 
