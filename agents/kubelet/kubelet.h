@@ -35,6 +35,7 @@ namespace kubus::kubelet {
 class BackupService;
 class CallMeter;
 class CsiPlugins;
+class LeaseEdge;
 class MoveFiles;
 class PoolListing;
 class PoolWatch;
@@ -75,7 +76,8 @@ struct KubeletOptions {
   std::string proxy_state_dir = {}, enforced_file = {};  // see PolicyGate; "" : there is no proxy
   std::vector<int> reserved_ports = {};                  // see Identity
   std::shared_ptr<TapEdge> tap = {};                     // null: the node measures no calls
-  std::shared_ptr<Subvolumes> subvolumes = {};           // null: no snapshots; needs `move_files`
+  std::shared_ptr<LeaseEdge> leases = {};       // null: no automatic failover; needs `subvolumes`
+  std::shared_ptr<Subvolumes> subvolumes = {};  // null: no snapshots; needs `move_files`
   int64_t fake_pool_bytes = 0;  // with FakeSubvolumes: the pool is a plain directory of this size
   PortWatchOptions port_watch = {};
 };

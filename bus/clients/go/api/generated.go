@@ -3900,6 +3900,11 @@ type MovedVolume struct {
 	StorageClassName string `json:"storageClassName,omitempty" fb:"6"`
 }
 
+type StandbyLease struct {
+	Alone     string `json:"alone,omitempty" fb:"0"`
+	KeyDigest string `json:"keyDigest,omitempty" fb:"1"`
+}
+
 type VolumeConversion struct {
 	StorageClassName string `json:"storageClassName,omitempty" fb:"0"`
 	Node             string `json:"node,omitempty" fb:"1"`
@@ -3909,6 +3914,7 @@ type VolumeFailover struct {
 	Node      string     `json:"node,omitempty" fb:"0"`
 	NotBefore *time.Time `json:"notBefore,omitempty" fb:"1"`
 	Force     bool       `json:"force,omitempty" fb:"2"`
+	Automatic bool       `json:"automatic,omitempty" fb:"3"`
 }
 
 type VolumeMove struct {
@@ -3966,17 +3972,22 @@ type VolumeStandbySpec struct {
 	Endpoint         string        `json:"endpoint,omitempty" fb:"5"`
 	ImagePullSecrets []string      `json:"imagePullSecrets,omitempty" fb:"6"`
 	NeverPulled      []string      `json:"neverPulled,omitempty" fb:"7"`
+	Automatic        bool          `json:"automatic,omitempty" fb:"8"`
 }
 
 type VolumeStandbyStatus struct {
-	Phase        string     `json:"phase,omitempty" fb:"0"`
-	Message      string     `json:"message,omitempty" fb:"1"`
-	PhaseTime    *time.Time `json:"phaseTime,omitempty" fb:"2"`
-	CopyTime     *time.Time `json:"copyTime,omitempty" fb:"3"`
-	Obstacle     string     `json:"obstacle,omitempty" fb:"4"`
-	ComparedTime *time.Time `json:"comparedTime,omitempty" fb:"5"`
-	DifferedTime *time.Time `json:"differedTime,omitempty" fb:"6"`
-	Failover     string     `json:"failover,omitempty" fb:"7"`
+	Phase            string        `json:"phase,omitempty" fb:"0"`
+	Message          string        `json:"message,omitempty" fb:"1"`
+	PhaseTime        *time.Time    `json:"phaseTime,omitempty" fb:"2"`
+	CopyTime         *time.Time    `json:"copyTime,omitempty" fb:"3"`
+	Obstacle         string        `json:"obstacle,omitempty" fb:"4"`
+	ComparedTime     *time.Time    `json:"comparedTime,omitempty" fb:"5"`
+	DifferedTime     *time.Time    `json:"differedTime,omitempty" fb:"6"`
+	Failover         string        `json:"failover,omitempty" fb:"7"`
+	Automatic        string        `json:"automatic,omitempty" fb:"8"`
+	AutomaticMessage string        `json:"automaticMessage,omitempty" fb:"9"`
+	AutomaticTime    *time.Time    `json:"automaticTime,omitempty" fb:"10"`
+	Lease            *StandbyLease `json:"lease,omitempty" fb:"11"`
 }
 
 type HTTPIngressPath struct {

@@ -25,7 +25,8 @@ Move::Move(const Object& move) {
   if (const auto* given = spec ? spec->failover() : nullptr) {
     failover = {.node = string_of(given->node()),
                 .not_before = given->not_before().value_or(0),
-                .force = given->force().value_or(false)};
+                .force = given->force().value_or(false),
+                .is_automatic = given->automatic().value_or(false)};
   }
   const auto* status = move.as<v1::VolumeMove>()->status();
   if (status == nullptr) return;
@@ -130,6 +131,7 @@ json::object new_failover(std::string_view claim, const Failover& failover) {
   json::object& given = make_object(make_object(out, "spec"), "failover");
   given["node"] = failover.node;
   given["force"] = failover.force;
+  if (failover.is_automatic) given["automatic"] = true;
   if (failover.not_before != 0) given["notBefore"] = codec::format_time(failover.not_before);
   return out;
 }

@@ -121,7 +121,7 @@ struct Report {
 struct Failover {
   std::string node;
   int64_t not_before = 0;
-  bool force = false;
+  bool force = false, is_automatic = false;
 };
 
 // The status of a VolumeMove, and its spec.failover.

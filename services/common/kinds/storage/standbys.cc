@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "bus/kit/requests.h"
 #include "schemas/bus/heartbeat_generated.h"
+#include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -18,6 +20,8 @@ namespace {
 
 constexpr std::array<std::string_view, 5> kPhaseNames{"Unplaced", "Copying", "Current", "Behind",
                                                       "Ahead"};
+constexpr std::array<std::string_view, 5> kAutomaticNames{"", "Refused", "Suspended", "Armed",
+                                                          "Due"};
 
 std::string reported_text(std::string_view text) {
   constexpr size_t kMaxBytes = 400;
@@ -30,6 +34,10 @@ std::string_view name_of(Phase phase) {
   return kPhaseNames.at(static_cast<size_t>(phase));
 }
 
+std::string_view name_of(Automatic state) {
+  return kAutomaticNames.at(static_cast<size_t>(state));
+}
+
 Standby::Standby(const Object& standby) {
   if (const auto* spec = standby.as<moves::v1::VolumeStandby>()->spec()) {
     source = text_of(spec->source());
@@ -39,6 +47,7 @@ Standby::Standby(const Object& standby) {
     images = strings_of(spec->images());
     never_pulled = strings_of(spec->never_pulled());
     pull_secrets = strings_of(spec->image_pull_secrets());
+    is_automatic = spec->automatic().value_or(false);
     for (const auto* one : Elements(spec->volumes())) {
       volumes.push_back({.claim = string_of(one->claim()),
                          .name = string_of(one->name()),
@@ -59,6 +68,15 @@ Standby::Standby(const Object& standby) {
   state.copy_time = status->copy_time().value_or(0);
   state.compared_time = status->compared_time().value_or(0);
   state.differed_time = status->differed_time().value_or(0);
+  const auto* automatic = std::ranges::find(kAutomaticNames, text_of(status->automatic()));
+  if (automatic != kAutomaticNames.end())
+    state.automatic.state = static_cast<Automatic>(automatic - kAutomaticNames.begin());
+  state.automatic.message = text_of(status->automatic_message());
+  state.automatic.time = status->automatic_time().value_or(0);
+  if (const auto* lease = status->lease()) {
+    is_alone = !text_of(lease->alone()).empty();
+    key_digest = text_of(lease->key_digest());
+  }
 }
 
 bool Standby::has_claim(std::string_view name) const {
@@ -72,7 +90,9 @@ Buffer encode_heartbeat(bool starting, const std::vector<Report>& reports) {
   for (const Report& one : reports) {
     items.push_back(wire::CreateStandbyReportDirect(
         b, one.uid.c_str(), one.copy_time, reported_text(one.error).c_str(), one.compared_time,
-        one.differed_time, reported_text(one.obstacle).c_str(), one.is_outdated));
+        one.differed_time, reported_text(one.obstacle).c_str(), one.is_outdated,
+        static_cast<uint8_t>(one.lease), one.has_pool_failed,
+        reported_text(one.fence_error).c_str()));
   }
   b.Finish(wire::CreateNodeHeartbeatDirect(b, starting, false, items.empty() ? nullptr : &items));
   return {b.GetBufferPointer(), b.GetBufferPointer() + b.GetSize()};
@@ -92,7 +112,11 @@ std::vector<Report> reports_in_heartbeat(ByteView bytes) {
                    .compared_time = time(one->compared_time()),
                    .differed_time = time(one->differed_time()),
                    .obstacle = reported_text(text_of(one->obstacle())),
-                   .is_outdated = one->outdated()});
+                   .is_outdated = one->outdated(),
+                   .lease = std::to_underlying(Lease::kEnded) >= one->lease() ? Lease(one->lease())
+                                                                              : Lease::kNone,
+                   .has_pool_failed = one->pool_failed(),
+                   .fence_error = reported_text(text_of(one->fence_error()))});
   }
   return out;
 }
@@ -109,6 +133,14 @@ wire::RequestT stream_request(const ObjectKey& standby, const std::string& uid,
   out.operations[0]->connect = std::make_unique<wire::ConnectT>();
   out.operations[0]->connect->command = std::move(words);
   return out;
+}
+
+// A sandboxed runtime takes its packets from the interface, past the hooks of nftables.
+std::string_view obstacle_to_fence(const Object& pod) {
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  if (spec == nullptr) return "";
+  if (spec->host_network().value_or(false)) return "uses hostNetwork";
+  return text_of(spec->runtime_class_name()).empty() ? "" : "has a runtimeClassName";
 }
 
 std::string choice_of_copies(const ObjectKey& standby, std::string_view source) {

@@ -508,14 +508,15 @@ export interface NodeMetrics { apiVersion: string; kind: string; metadata: Objec
 export interface PodMetrics { apiVersion: string; kind: string; metadata: ObjectMeta; timestamp?: string; window: string; containers?: Array<ContainerMetrics> }
 export interface CopyReport { attempt?: number; state?: string; message?: string; bytes?: number; copiedBytes?: number; time?: string }
 export interface MovedVolume { claim?: string; name?: string; uid?: string; keptAs?: string; fromPool?: boolean; poolBytes?: number; storageClassName?: string }
+export interface StandbyLease { alone?: string; keyDigest?: string }
 export interface VolumeConversion { storageClassName?: string; node?: string }
-export interface VolumeFailover { node?: string; notBefore?: string; force?: boolean }
+export interface VolumeFailover { node?: string; notBefore?: string; force?: boolean; automatic?: boolean }
 export interface VolumeMove { apiVersion: string; kind: string; metadata: ObjectMeta; spec: VolumeMoveSpec; status: VolumeMoveStatus }
 export interface VolumeMoveSpec { claim?: string; to?: Array<string>; force?: boolean; deleteEmptyDirData?: boolean; maxPauseSeconds?: number; gracePeriodSeconds?: number; handled?: boolean; convert?: VolumeConversion; failover?: VolumeFailover }
 export interface VolumeMoveStatus { phase?: string; reason?: string; message?: string; source?: string; target?: string; volumes?: Array<MovedVolume>; attempt?: number; restore?: string; stopTime?: string; phaseTime?: string; copy?: CopyReport; standby?: string; oldAddresses?: Array<string> }
 export interface VolumeStandby { apiVersion: string; kind: string; metadata: ObjectMeta; spec: VolumeStandbySpec; status: VolumeStandbyStatus }
-export interface VolumeStandbySpec { source?: string; nodeName?: string; volumes?: Array<MovedVolume>; images?: Array<string>; sourceEndpoint?: string; endpoint?: string; imagePullSecrets?: Array<string>; neverPulled?: Array<string> }
-export interface VolumeStandbyStatus { phase?: string; message?: string; phaseTime?: string; copyTime?: string; obstacle?: string; comparedTime?: string; differedTime?: string; failover?: string }
+export interface VolumeStandbySpec { source?: string; nodeName?: string; volumes?: Array<MovedVolume>; images?: Array<string>; sourceEndpoint?: string; endpoint?: string; imagePullSecrets?: Array<string>; neverPulled?: Array<string>; automatic?: boolean }
+export interface VolumeStandbyStatus { phase?: string; message?: string; phaseTime?: string; copyTime?: string; obstacle?: string; comparedTime?: string; differedTime?: string; failover?: string; automatic?: string; automaticMessage?: string; automaticTime?: string; lease?: StandbyLease }
 export interface HTTPIngressPath { path?: string; pathType?: string; backend: IngressBackend }
 export interface HTTPIngressRuleValue { paths?: Array<HTTPIngressPath> }
 export interface IPAddress { apiVersion: string; kind: string; metadata: ObjectMeta; spec: IPAddressSpec }
@@ -1188,14 +1189,15 @@ export const layouts = {
   PodMetrics: '0:metadata:ObjectMeta:0 1:timestamp:time 2:window:string:0 3:containers:*ContainerMetrics',
   CopyReport: '0:attempt:i32 1:state:string 2:message:string 3:bytes:i64 4:copiedBytes:i64 5:time:time',
   MovedVolume: '0:claim:string 1:name:string 2:uid:string 3:keptAs:string 4:fromPool:bool 5:poolBytes:i64 6:storageClassName:string',
+  StandbyLease: '0:alone:string 1:keyDigest:string',
   VolumeConversion: '0:storageClassName:string 1:node:string',
-  VolumeFailover: '0:node:string 1:notBefore:time 2:force:bool',
+  VolumeFailover: '0:node:string 1:notBefore:time 2:force:bool 3:automatic:bool',
   VolumeMove: '0:metadata:ObjectMeta:0 1:spec:VolumeMoveSpec:0 2:status:VolumeMoveStatus:0',
   VolumeMoveSpec: '0:claim:string 1:to:*string 2:force:bool 3:deleteEmptyDirData:bool 4:maxPauseSeconds:i32 5:gracePeriodSeconds:i32 6:handled:bool 7:convert:VolumeConversion 8:failover:VolumeFailover',
   VolumeMoveStatus: '0:phase:string 1:reason:string 2:message:string 3:source:string 4:target:string 5:volumes:*MovedVolume 6:attempt:i32 7:restore:string 8:stopTime:time 9:phaseTime:time 10:copy:CopyReport 11:standby:string 12:oldAddresses:*string',
   VolumeStandby: '0:metadata:ObjectMeta:0 1:spec:VolumeStandbySpec:0 2:status:VolumeStandbyStatus:0',
-  VolumeStandbySpec: '0:source:string 1:nodeName:string 2:volumes:*MovedVolume 3:images:*string 4:sourceEndpoint:string 5:endpoint:string 6:imagePullSecrets:*string 7:neverPulled:*string',
-  VolumeStandbyStatus: '0:phase:string 1:message:string 2:phaseTime:time 3:copyTime:time 4:obstacle:string 5:comparedTime:time 6:differedTime:time 7:failover:string',
+  VolumeStandbySpec: '0:source:string 1:nodeName:string 2:volumes:*MovedVolume 3:images:*string 4:sourceEndpoint:string 5:endpoint:string 6:imagePullSecrets:*string 7:neverPulled:*string 8:automatic:bool',
+  VolumeStandbyStatus: '0:phase:string 1:message:string 2:phaseTime:time 3:copyTime:time 4:obstacle:string 5:comparedTime:time 6:differedTime:time 7:failover:string 8:automatic:string 9:automaticMessage:string 10:automaticTime:time 11:lease:StandbyLease',
   HTTPIngressPath: '0:path:string 1:pathType:string 2:backend:IngressBackend:0',
   HTTPIngressRuleValue: '0:paths:*HTTPIngressPath',
   IPAddress: '0:metadata:ObjectMeta:0 1:spec:IPAddressSpec:0',
