@@ -60,6 +60,7 @@ Identity identity_of(const KubeletOptions& o) {
 NodeOptions node_options_of(const KubeletOptions& o) {
   NodeOptions out = o.node;
   out.moves_volumes = o.move_files != nullptr;
+  out.holds_leases = o.leases != nullptr;
   out.kubelet_dir = o.state_dir;
   return out;
 }
@@ -98,7 +99,11 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
            [this](const Object& pod) {
              return reclaimer_ ? reclaimer_->check_start(pod) : Status();
            },
-           [this](const Object& pod) { return port_watch_ ? port_watch_->check(pod) : Status(); }},
+           [this](const Object& pod) { return port_watch_ ? port_watch_->check(pod) : Status(); },
+           [this](const Object& pod, const std::string& sandbox) {
+             return !standbys_ || standbys_->admits(pod, sandbox);
+           },
+           [this](const Object& pod) { return standbys_ && standbys_->was_fenced_lately(pod); }},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir, &pods_),
@@ -118,7 +123,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   }
   protect_state();
   start_mover();
-  start_snapshots();
+  start_snapshots(streams);
   if (options_.gauges) confined_.start();
   recall();
   pods_.start();
@@ -172,6 +177,10 @@ void Kubelet::resume() {
   departure_.cancel();
   if (standbys_) standbys_->cancel_shutdown();
   workers_.resume();
+}
+
+void Kubelet::prepare_exit(const std::function<void()>& done) {
+  standbys_ ? standbys_->prepare_exit(done) : done();
 }
 
 std::unique_ptr<DeviceManager> Kubelet::make_devices() {
@@ -278,7 +287,7 @@ void Kubelet::start_mover() {
   volumes_.obey(mover_->marks());
 }
 
-void Kubelet::start_snapshots() {
+void Kubelet::start_snapshots(stream::StreamHost* streams) {
   if (!options_.subvolumes || !mover_) return;
   if (options_.fake_pool_bytes > 0) {
     node_.set_pool({.bytes = options_.fake_pool_bytes});
@@ -319,7 +328,7 @@ void Kubelet::start_snapshots() {
           .drop_rounds = [this](const std::string& uid) { standbys_->drop_rounds(uid); },
           .is_confined = is_confined()},
       SnapshotFiles(options_.subvolumes, options_.state_dir), options_.node.name);
-  start_standbys();
+  start_standbys(streams);
   pool_listing_ = std::make_unique<PoolListing>(
       ports_, PoolListing::Edges{volumes_.informer(), *snapshots_, *standbys_}, options_.subvolumes,
       options_.state_dir);
@@ -329,7 +338,17 @@ void Kubelet::start_snapshots() {
   };
 }
 
-void Kubelet::start_standbys() {
+std::vector<FencedSandbox> Kubelet::sandboxes_of(const StandbyRecord& record) const {
+  std::vector<FencedSandbox> out;
+  for (const moves::Volume& one : record.volumes) {
+    const std::string path = path_of_directory(options_.state_dir, directory_name(one.name, true));
+    for (const auto& [pod, id] : workers_.sandboxes_with(record.ns, one.claim, path))
+      out.push_back({id, pod ? standbys::obstacle_to_fence(pod) : ""});
+  }
+  return out;
+}
+
+void Kubelet::start_standbys(stream::StreamHost* streams) {
   auto containers_of = [this](const StandbyRecord& record) {
     std::set<std::string> out;
     for (const moves::Volume& one : record.volumes) {
@@ -345,18 +364,23 @@ void Kubelet::start_standbys() {
   auto is_restored = [this](std::string_view ns, const std::string& claim) {
     return backups_ && backups_->restores(std::string(ns), claim);
   };
-  standbys_ = std::make_unique<StandbyAgent>(StandbyEdges{.ports = ports_,
-                                                          .node = options_.node.name,
-                                                          .client = client_,
-                                                          .volumes = volumes_.informer(),
-                                                          .files = *options_.move_files,
-                                                          .mover = *mover_,
-                                                          .snapshots = *snapshots_,
-                                                          .containers_of = containers_of,
-                                                          .kill = kill,
-                                                          .is_restored = is_restored,
-                                                          .wake_pods = [this] { retry_volumes(); }},
-                                             options_.subvolumes, options_.state_dir);
+  StandbyEdges edges{.ports = ports_,
+                     .node = options_.node.name,
+                     .client = client_,
+                     .volumes = volumes_.informer(),
+                     .files = *options_.move_files,
+                     .mover = *mover_,
+                     .snapshots = *snapshots_,
+                     .containers_of = containers_of,
+                     .kill = kill,
+                     .is_restored = is_restored,
+                     .wake_pods = [this] { retry_volumes(); },
+                     .leases = options_.leases.get(),
+                     .streams = streams,
+                     .knows_sandboxes = [this] { return workers_.has_listed(); },
+                     .sandboxes_of = std::bind_front(&Kubelet::sandboxes_of, this)};
+  standbys_ =
+      std::make_unique<StandbyAgent>(std::move(edges), options_.subvolumes, options_.state_dir);
   standby_images_ = std::make_unique<StandbyImages>(
       ports_, standbys_->informer(), workers_, options_.state_dir,
       [this] { return reclaimer_ && !reclaimer_->pressure().disk.empty(); });

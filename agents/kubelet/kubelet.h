@@ -46,6 +46,8 @@ class StandbyAgent;
 class StandbyImages;
 class Subvolumes;
 class VolumeMover;
+struct FencedSandbox;
+struct StandbyRecord;
 struct TapEdge;
 
 struct KubeletOptions {
@@ -96,6 +98,8 @@ class Kubelet {
   MoveProgress move_pods(int64_t seconds);
   std::optional<int64_t> pause(int64_t seconds);
   void resume();
+  // Keeps the end of the process from causing a failover. It may call back at once, or never.
+  void prepare_exit(const std::function<void()>& done);
 
   // For HTTPS on the port of the streams; only with `streams`.
   WebAccess& web_access() { return *web_access_; }
@@ -127,8 +131,9 @@ class Kubelet {
   void start_reclaimer();
   void start_backups();
   void start_mover();
-  void start_snapshots();
-  void start_standbys();
+  void start_snapshots(stream::StreamHost* streams);
+  void start_standbys(stream::StreamHost* streams);
+  std::vector<FencedSandbox> sandboxes_of(const StandbyRecord& record) const;
   void retry_volumes();
   void prepare_runtime();
   void find_pause_image();

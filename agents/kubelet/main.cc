@@ -10,6 +10,7 @@
 #include "agents/kubelet/storage/backups/sqlite/sqlite_copy.h"
 #include "agents/kubelet/storage/rsync/rsync_files.h"
 #include "agents/kubelet/storage/snapshots/subvolumes.h"
+#include "agents/kubelet/storage/standbys/leases/kernel_leases.h"
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "bus/node_heartbeat.h"
@@ -90,6 +91,23 @@ class StopListener {
   std::unique_ptr<bus::Timer> timer_;
 };
 
+int run_until_stopped(bus::Host& host, kubelet::Kubelet& kubelet,
+                      const kubelet::KubeletOptions& settings) {
+  constexpr std::chrono::seconds kAwaitWaivers{3};  // the supervisor kills after five
+  std::unique_ptr<bus::Timer> deadline;
+  host.on_terminate([&] {
+    if (deadline) return;
+    deadline = host.ports().clock.after(kAwaitWaivers, [&host] { host.stop(); });
+    kubelet.prepare_exit([&host] { host.stop(); });
+  });
+  const int exit_code = host.run();
+  // With `starting`, controllers of earlier releases don't take it for the return of the Pods.
+  host.ports().bus.publish(
+      bus::Subjects(settings.client.cluster).heartbeat("node", settings.node.name),
+      bus::encode_node_heartbeat(/*starting=*/true, /*stopping=*/true));
+  return exit_code;
+}
+
 }  // namespace
 
 static int run_kubelet(int argc, char** argv) {
@@ -144,6 +162,10 @@ static int run_kubelet(int argc, char** argv) {
                                    settings.reclaim.thresholds});
   settings.move_files = move_files;
   settings.subvolumes = kubelet::make_btrfs_subvolumes(settings.state_dir);
+  if (const std::string id = program.values().text("proxy-id"); !id.empty()) {
+    settings.leases = kubelet::make_kernel_leases(host.ports(), *runtime, settings.state_dir,
+                                                  agents::lease_ends_file(id));
+  }
   settings.tap = kernel_tap();
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
@@ -155,12 +177,7 @@ static int run_kubelet(int argc, char** argv) {
                            kubelet.web_access(), kubelet.web_pages());
   https.intercept = [&](http::Exchange& exchange) { return move_files->take(exchange); };
   web = &https;
-  int exit_code = host.run();
-  // With `starting`, controllers of earlier releases don't take it for the return of the Pods.
-  host.ports().bus.publish(
-      bus::Subjects(settings.client.cluster).heartbeat("node", settings.node.name),
-      bus::encode_node_heartbeat(/*starting=*/true, /*stopping=*/true));
-  return exit_code;
+  return run_until_stopped(host, kubelet, settings);
 }
 
 int main(int argc, char** argv) {

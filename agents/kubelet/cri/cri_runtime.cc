@@ -76,6 +76,16 @@ std::vector<Usage> with_memory(std::vector<Usage> containers) {
   return containers;
 }
 
+std::string network_in(const std::string& sandbox_info) {
+  boost::system::error_code ignored;
+  const boost::json::value info = boost::json::parse(sandbox_info, ignored);
+  const boost::json::object& on_linux = object_in(object_in(info, "runtimeSpec"), "linux");
+  for (const boost::json::value& one : array_in(on_linux, "namespaces")) {
+    if (text_in(one, "type") == "network") return string_in(one, "path");
+  }
+  return "";
+}
+
 class CriRuntime final : public Runtime {
  public:
   using StreamResult = Done<std::unique_ptr<stream::Stream>>;
@@ -156,6 +166,17 @@ class CriRuntime final : public Runtime {
     unary(&RuntimeStub::PrepareAsyncPodSandboxStatus, request, kUsual, "sandbox status",
           std::move(done),
           [](const pb::PodSandboxStatusResponse& r) { return cri::from(r.status()); });
+  }
+
+  void sandbox_network(const std::string& id, Done<std::string> done) override {
+    pb::PodSandboxStatusRequest request;
+    request.set_pod_sandbox_id(id);
+    request.set_verbose(true);
+    unary(&RuntimeStub::PrepareAsyncPodSandboxStatus, request, kQuick, "sandbox status",
+          std::move(done), [](const pb::PodSandboxStatusResponse& r) {
+            const auto info = r.info().find("info");
+            return info == r.info().end() ? "" : network_in(info->second);
+          });
   }
 
   void list_sandboxes(const Labels& labels, Done<std::vector<SandboxStatus>> done) override {

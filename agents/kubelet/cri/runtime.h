@@ -214,6 +214,10 @@ class Runtime {
   // Also removes its containers.
   virtual void remove_sandbox(const std::string& id, Done<void> done) = 0;
   virtual void sandbox_status(const std::string& id, Done<SandboxStatus> done) = 0;
+  // Returns the path of its network namespace; "" if the runtime names none.
+  virtual void sandbox_network(const std::string& /*id*/, Done<std::string> done) {
+    done(std::string());
+  }
   // Returns the sandboxes with all of `labels`.
   virtual void list_sandboxes(const Labels& labels, Done<std::vector<SandboxStatus>> done) = 0;
 

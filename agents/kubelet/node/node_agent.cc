@@ -52,6 +52,7 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   report_.ipv6_address = options.ipv6_address;
   report_.keep_hours = options.keep_hours;
   report_.moves_volumes = options.moves_volumes;
+  report_.holds_leases = options.holds_leases;
   report_.allowed_sysctls = options.allowed_sysctls;
   report_.labels = options.labels;
   report_.taints = options.taints;

@@ -33,7 +33,7 @@ struct NodeOptions {
   std::vector<nodes::Taint> taints = {};
   // Returns the port of the node's image server; "" until that has started. Null: it has none.
   std::function<std::string()> images_port = {};
-  bool moves_volumes = false;
+  bool moves_volumes = false, holds_leases = false;
   std::string kubelet_dir = {};  // "": it has none
 };
 

@@ -23,6 +23,7 @@
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/keys.h"
 
@@ -169,6 +170,7 @@ json::object annotations_of(const NodeReport& r) {
   if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;
   out[stream::kKeyAnnotation] = r.stream_key;
   if (r.moves_volumes) out[moves::kCanMove] = moves::kKnowsPools;
+  if (r.holds_leases) out[standbys::kHoldsLeases] = "yes";
   if (!r.measure_calls.empty()) out[kept::kCallsAnnotation] = r.measure_calls;
   out[kept::kHoursAnnotation] = std::to_string(r.keep_hours);
   return out;

@@ -36,7 +36,7 @@ struct NodeReport {
   std::string why_not;            // the reason if not ready
   std::string ipv6_address = {};  // of the node; "" : none
   int64_t keep_hours = 0;         // for past logs and usage
-  bool moves_volumes = false;
+  bool moves_volumes = false, holds_leases = false;
   nodes::Labels labels = {};
   std::vector<nodes::Taint> taints = {};
   std::optional<std::vector<RuntimeHandler>> handlers = {};  // not set: not known yet

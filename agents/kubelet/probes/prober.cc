@@ -106,6 +106,11 @@ void Prober::on_verdict(Lane& lane, const Try& t, const Verdict& verdict) {
     return handlers_.failed(t.key, t.kind,
                             "not counted, because the command couldn't be run: " + verdict.message);
   }
+  if (!verdict.good && t.kind != ProbeKind::kReadiness && handlers_.is_excused &&
+      handlers_.is_excused(t.key)) {
+    run->health.discard(t.kind);
+    return schedule(t.key, *run);
+  }
   bool counts = verdict.good || !run->health.is_early(t.kind);
   bool changed = run->health.answer(t.kind, verdict.good);
   schedule(t.key, *run);

@@ -34,6 +34,8 @@ class Prober {
   struct Handlers {
     std::function<void(const Key&, ProbeKind, const std::string& message)> failed;
     std::function<void(const Key&)> changed;
+    // Returns whether a failure says nothing about the container's own health.
+    std::function<bool(const Key&)> is_excused = {};
   };
 
   Prober(bus::Ports ports, Checker& checker, Handlers handlers);

@@ -1,4 +1,4 @@
-// How PodWorkers keep the addresses of Pods, and wait for their NetworkPolicies.
+// How PodWorkers keep the addresses of Pods, and wait for their NetworkPolicies and leases.
 #include <algorithm>
 
 #include "agents/kubelet/calls/call_meter.h"
@@ -38,6 +38,36 @@ bool PodWorkers::awaits_policies(const std::string& uid, const std::string& cont
     record(uid, "", true, "NetworkNotReady", kHeldMessage);
   }
   return held.has_value();
+}
+
+bool PodWorkers::awaits_leases(const std::string& uid, const std::string& container) {
+  const Worker& worker = workers_.at(uid);
+  const auto observed = runtime_view_.of(uid);
+  if (!has_leases_ || !worker.pod || observed->sandbox() == nullptr) return false;
+  if (has_leases_(*worker.pod, observed->sandbox()->id)) return false;
+  ContainerMemory& memory = memory_of(uid, container);
+  if (memory.reason.empty()) {
+    memory.reason = "ContainerCreating";
+    memory.message = "waiting for a lease from the claim's standby, or for the control plane";
+  }
+  return true;
+}
+
+std::vector<std::pair<Object, std::string>> PodWorkers::sandboxes_with(
+    std::string_view ns, const std::string& claim, const std::string& directory) const {
+  std::vector<std::pair<Object, std::string>> out;
+  for (const auto& [uid, worker] : workers_) {
+    if (!uses_claim(uid, ns, claim, directory)) continue;
+    const auto observed = runtime_view_.of(uid);
+    for (const SandboxStatus& sandbox : observed->sandboxes) {
+      auto is_in_it = [&](const ContainerStatus& run) {
+        return may_run(run) && (run.sandbox_id.empty() || run.sandbox_id == sandbox.id);
+      };
+      if (sandbox.ready || std::ranges::any_of(observed->containers, is_in_it))
+        out.emplace_back(worker.pod.value_or(Object()), sandbox.id);
+    }
+  }
+  return out;
 }
 
 }  // namespace kubus::kubelet

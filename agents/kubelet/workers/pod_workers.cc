@@ -97,6 +97,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       refusal_(edges.refusal),
       node_view_(edges.node_view),
       is_confined_(edges.is_confined),
+      has_leases_(std::move(edges.has_leases)),
       check_start_(edges.check_start),
       check_ports_(std::move(edges.check_ports)),
       identity_(std::move(identity)),
@@ -106,7 +107,13 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       prober_(ports, checker_,
               {.failed = [this](const Prober::Key& key, ProbeKind kind,
                                 const std::string& why) { on_probe_failed(key, kind, why); },
-               .changed = [this](const Prober::Key& key) { mark(key.uid); }}),
+               .changed = [this](const Prober::Key& key) { mark(key.uid); },
+               .is_excused =
+                   [this, was_fenced = edges.was_fenced](const Prober::Key& key) {
+                     const Worker* worker = find(key.uid);
+                     return was_fenced && worker != nullptr && worker->pod &&
+                            was_fenced(*worker->pod);
+                   }}),
       runtime_view_(ports, edges.runtime, identity_.labels(),
                     [this](const std::string& uid) { on_runtime_change(uid); }),
       supply_(
@@ -287,16 +294,19 @@ bool PodWorkers::may_use(std::string_view ns, const std::string& claim,
   });
 }
 
+bool PodWorkers::uses_claim(const std::string& uid, std::string_view ns, const std::string& claim,
+                            const std::string& directory) const {
+  const std::optional<Object>& pod = workers_.at(uid).pod;
+  if (!pod) return identity_.may_mount && has_view_of(identity_.pod_dir(uid), directory);
+  return pod->ns() == ns &&
+         std::ranges::count(storage::claims_of(*pod), claim, &storage::PodClaim::name) > 0;
+}
+
 std::set<std::string> PodWorkers::running_with(std::string_view ns, const std::string& claim,
                                                const std::string& directory) const {
   std::set<std::string> out;
   for (const auto& [uid, worker] : workers_) {
-    bool uses =
-        !worker.pod && identity_.may_mount && has_view_of(identity_.pod_dir(uid), directory);
-    if (worker.pod && worker.pod->ns() == ns)
-      uses =
-          std::ranges::count(storage::claims_of(*worker.pod), claim, &storage::PodClaim::name) > 0;
-    if (!uses) continue;
+    if (!uses_claim(uid, ns, claim, directory)) continue;
     const auto observed = runtime_view_.of(uid);
     for (const ContainerStatus& run : observed->containers) {
       if (run.state == ContainerState::kRunning) out.insert(run.id);
@@ -430,6 +440,7 @@ void PodWorkers::act(const std::string& uid, const Action& action) {
       if (awaits_policies(uid, action.container)) return;
       return create(uid, action);
     case Action::Kind::kStartContainer:
+      if (awaits_leases(uid, action.container)) return;
       return start_with_files(uid, action);
     case Action::Kind::kStopContainer:
       return stop_container(uid, action);

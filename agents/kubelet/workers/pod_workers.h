@@ -65,6 +65,10 @@ class PodWorkers {
     std::function<Status(const Object&)> check_start = {};
     // Returns why a Pod must wait for its first sandbox: another owner has one of its host ports.
     std::function<Status(const Object&)> check_ports = {};
+    // The leases of the Pod's claims: whether a container may start in the sandbox, and whether
+    // their fence explains a failed probe.
+    std::function<bool(const Object&, const std::string& sandbox)> has_leases = {};
+    std::function<bool(const Object&)> was_fenced = {};
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -125,6 +129,10 @@ class PodWorkers {
   // Returns the ids of the running containers of the Pods with the claim or its directory.
   std::set<std::string> running_with(std::string_view ns, const std::string& claim,
                                      const std::string& directory) const;
+  // Returns those Pods with their sandboxes in which containers may run. An orphan's is empty.
+  std::vector<std::pair<Object, std::string>> sandboxes_with(std::string_view ns,
+                                                             const std::string& claim,
+                                                             const std::string& directory) const;
   // Pods that run and have limits of ephemeral storage, without critical ones.
   std::vector<Object> with_disk_limits() const;
   // The logs of all running containers.
@@ -239,6 +247,9 @@ class PodWorkers {
   // ---- addresses and NetworkPolicies: pod_network.cc ----
   void track_network(const std::string& uid, const Worker& worker, const Plan& plan,
                      const ObservedPod& observed);
+  bool awaits_leases(const std::string& uid, const std::string& container);
+  bool uses_claim(const std::string& uid, std::string_view ns, const std::string& claim,
+                  const std::string& directory) const;
   bool awaits_policies(const std::string& uid, const std::string& container);
 
   // ---- whether a new Pod fits: pod_admission.cc ----
@@ -297,6 +308,7 @@ class PodWorkers {
   std::function<std::optional<Eviction>(const Object&)> refusal_;
   std::function<std::pair<Object, bool>(Revision)> node_view_;
   std::function<bool(std::string_view)> is_confined_;
+  std::function<bool(const Object&, const std::string&)> has_leases_;
   std::function<Status(const Object&)> check_start_;
   std::function<Status(const Object&)> check_ports_;
   Identity identity_;

@@ -363,6 +363,17 @@ std::string Survey::check(const moves::Move& move) const {
   return why.empty() ? check_placement(move) : why;
 }
 
+std::string Survey::check_automatic(const standbys::Standby& standby,
+                                    const moves::Move& move) const {
+  if (!standby.is_automatic || standby.is_alone)
+    return "node " + move.source + " runs without a lease";
+  for (const Object& rival : rivals_of(move)) {
+    if (rival.kind() != moves::kind())
+      return fmt::format("the copy may lack volumerevert/{}", rival.name());
+  }
+  return check_placement(move);
+}
+
 std::string Survey::choose_failover(const std::string& claim, moves::Move* move) const {
   if (move->source != move->failover->node)
     return fmt::format("pvc/{} is on {}, not on {}", claim, move->source, move->failover->node);
@@ -378,6 +389,7 @@ std::string Survey::choose_failover(const std::string& claim, moves::Move* move)
   move->target = standby.target;
   move->standby = object.uid();
   if (std::string why = check_node(move->target, *move); !why.empty()) return why;
+  if (move->failover->is_automatic) return check_automatic(standby, *move);
   if (move->failover->force) return "";
   if (is_ready(move->source) && standby.state.phase != standbys::Phase::kAhead)
     return "node " + move->source + " is ready, so `kubus volume move` switches without a loss";

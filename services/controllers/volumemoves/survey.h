@@ -7,6 +7,7 @@
 
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/pool_room.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/controllers/controller.h"
 
 namespace kubus::controllers::volumemoves {
@@ -50,6 +51,7 @@ class Survey {
 
  private:
   std::vector<Object> in_namespace(std::string_view group, std::string_view resource) const;
+  std::string check_automatic(const standbys::Standby& standby, const moves::Move& move) const;
   std::string choose_failover(const std::string& claim, moves::Move* move) const;
   std::string choose_target(std::vector<std::string> nodes, bool converts, moves::Move* move) const;
   std::vector<std::set<std::string>> claims_used_together() const;

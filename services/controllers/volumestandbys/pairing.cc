@@ -49,6 +49,9 @@ class Group {
     out.target = move_.target;
     out.volumes = move_.volumes;
     out.spec = spec(out.existing);
+    out.refusal = wants_automatic() ? refusal_of_automatic() : "";
+    if (wants_automatic() && out.refusal->empty() && !out.target.empty())
+      out.spec["automatic"] = true;
     if (out.existing && !matches(standbys::Standby(out.existing)))
       out.replaced = std::exchange(out.existing, {});
     if (out.existing) out.name = out.existing.name();
@@ -63,6 +66,42 @@ class Group {
         "pvc/{0} isn't in a pool; an administrator converts it with `kubus volume move {0} --class "
         "snapshots`",
         claim);
+  }
+
+  bool wants_automatic() const {
+    return std::ranges::any_of(move_.volumes, [this](const moves::Volume& one) {
+      const Object claim = survey_.find("persistentvolumeclaims", one.claim);
+      return claim && claim.annotation(standbys::kWanted) == standbys::kAutomatic;
+    });
+  }
+
+  // Without the store, the source's death can't be decided, and the standby's stops the Pods.
+  bool is_vital_to_store(const std::string& name) const {
+    constexpr int kMembersThatSurviveOne = 3;
+    auto is_member = [](const auto& one) {
+      return one.second.label(control_plane::kRole).has_value();
+    };
+    const Object node = survey_.find("nodes", name);
+    return node && node.label(control_plane::kRole) &&
+           std::ranges::count_if(informers_.of("", "nodes").all(), is_member) <
+               kMembersThatSurviveOne;
+  }
+
+  std::string refusal_of_automatic() const {
+    for (const std::string& name : {move_.source, move_.target}) {
+      const Object node = survey_.find("nodes", name);
+      if (node && !node.annotation(standbys::kHoldsLeases))
+        return "node " + name + " runs an earlier release, and needs `kubus upgrade`";
+      if (is_vital_to_store(name))
+        return fmt::format(
+            "the control plane stops without node {}; give it three members, or keep the claim and "
+            "its standby on other machines",
+            name);
+    }
+    for (const Object& pod : survey_.pods_of(move_)) {
+      if (std::string why = standbys::obstacle_to_fence(pod); !why.empty()) return why;
+    }
+    return "";
   }
 
   bool matches(const standbys::Standby& standby) const {
@@ -108,7 +147,7 @@ class Group {
     survey_.sort_by_pool(move_, &out);
     std::ranges::stable_sort(out, {}, [&](const std::string& name) {
       const bool is_tainted = !control_plane::effect_of_taint(survey_.find("nodes", name)).empty();
-      return std::pair(name != former_, is_tainted);
+      return std::tuple(wants_automatic() && is_vital_to_store(name), name != former_, is_tainted);
     });
     return out;
   }
@@ -116,8 +155,10 @@ class Group {
   // Returns why no node suits; "" if one does.
   std::string choose_target() {
     constexpr size_t kMaxReasons = 3;
-    if (claim_.annotation(standbys::kWanted) != "true")
-      return fmt::format(R"(the annotation {} must be "true" or "false")", standbys::kWanted);
+    const auto wanted = claim_.annotation(standbys::kWanted);
+    if (wanted != "true" && wanted != standbys::kAutomatic)
+      return fmt::format(R"(the annotation {} must be "true" or "false", or "automatic")",
+                         standbys::kWanted);
     if (!survey_.is_ready(move_.source)) return "node " + move_.source + " isn't ready";
     if (!plain_.empty()) return needs_pool(plain_);
     std::vector<std::string> reasons;

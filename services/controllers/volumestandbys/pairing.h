@@ -13,6 +13,8 @@ struct Pairing {
   boost::json::object spec;
   std::vector<moves::Volume> volumes;
   std::string obstacle;  // to the Pods' start on the target; without a target, why none suits
+  // Why the failover isn't automatic, although a claim asks for that. Not set: it wasn't checked.
+  std::optional<std::string> refusal = {};
 };
 
 bool wants_standby(const Object& claim);

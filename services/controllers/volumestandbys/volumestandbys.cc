@@ -8,7 +8,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/values.h"
 #include "services/controllers/volumemoves/survey.h"
-#include "services/controllers/volumestandbys/copy_state.h"
+#include "services/controllers/volumestandbys/automatic.h"
 #include "services/controllers/volumestandbys/pairing.h"
 
 namespace kubus::controllers::volumestandbys {
@@ -19,18 +19,24 @@ namespace json = boost::json;
 // A pairing depends on all that the scheduler reads, so it is checked periodically.
 constexpr std::chrono::seconds kPairEvery{30}, kPlaceEvery{3}, kJudgeEvery{1};
 
-json::object state_value(const standbys::State& state) {
+json::object state_value(const standbys::State& state, const standbys::State& before) {
   auto time = [](int64_t seconds) {
     return seconds == 0 ? json::value() : json::value(time_text(seconds));
   };
-  return {{"phase", name_of(state.phase)},
-          {"message", state.message},
-          {"obstacle", state.obstacle},
-          {"failover", state.failover},
-          {"phaseTime", time(state.phase_time)},
-          {"copyTime", time(state.copy_time)},
-          {"comparedTime", time(state.compared_time)},
-          {"differedTime", time(state.differed_time)}};
+  json::object out{{"phase", name_of(state.phase)},
+                   {"message", state.message},
+                   {"obstacle", state.obstacle},
+                   {"failover", state.failover},
+                   {"phaseTime", time(state.phase_time)},
+                   {"copyTime", time(state.copy_time)},
+                   {"comparedTime", time(state.compared_time)},
+                   {"differedTime", time(state.differed_time)}};
+  // The store of an earlier release refuses these fields.
+  if (state.automatic == before.automatic) return out;
+  out["automatic"] = name_of(state.automatic.state);
+  out["automaticMessage"] = state.automatic.message;
+  out["automaticTime"] = time(state.automatic.time);
+  return out;
 }
 
 bool has_spec(const Object& standby, const json::object& body) {
@@ -83,7 +89,9 @@ class VolumeStandbys final : public Controller {
     std::string source, target;
     bus::Instant since;
     Evidence evidence = {};
-    std::optional<std::string> obstacle = {};  // of the last pairing
+    std::optional<std::string> obstacle = {}, refusal = {};  // of the last pairing
+    std::optional<bus::Instant> source_heard = {}, target_heard = {};
+    bus::Instant lease_changed = {};
   };
 
   static std::string namespace_of(const Object& volume) {
@@ -111,8 +119,17 @@ class VolumeStandbys final : public Controller {
     for (const standbys::Report& report : standbys::reports_in_heartbeat(message.payload.view())) {
       const auto at = memories_.find(report.uid);
       if (at == memories_.end()) continue;
-      if (node == at->second.source) at->second.evidence.source = report;
-      if (node == at->second.target) at->second.evidence.target = report;
+      Memory& memory = at->second;
+      const bus::Instant now = shared_.ports.clock.now();
+      if (node == memory.source) {
+        memory.evidence.source = report;
+        memory.source_heard = now;
+      } else if (node == memory.target) {
+        if (!memory.evidence.target || memory.evidence.target->lease != report.lease)
+          memory.lease_changed = now;
+        memory.evidence.target = report;
+        memory.target_heard = now;
+      }
     }
   }
 
@@ -133,9 +150,13 @@ class VolumeStandbys final : public Controller {
       json::object body;
       body["spec"] = pairing.spec;
       if (const Object& object = pairing.existing) {
-        memories_.at(std::string(object.uid())).obstacle = pairing.obstacle;
-        if (!has_spec(object, body))
-          pass.merge_patch(object.key(), json::serialize(body), "", object.uid());
+        Memory& memory = memories_.at(std::string(object.uid()));
+        memory.obstacle = pairing.obstacle;
+        if (pairing.refusal) memory.refusal = pairing.refusal;
+        if (has_spec(object, body)) continue;
+        if (standbys::Standby(object).is_automatic)
+          make_object(body, "spec").emplace("automatic", nullptr);
+        pass.merge_patch(object.key(), json::serialize(body), "", object.uid());
         continue;
       }
       make_object(body, "metadata")["name"] = pairing.name;
@@ -184,6 +205,53 @@ class VolumeStandbys final : public Controller {
     return "";
   }
 
+  // Returns the last automatic failover that has failed, which the next one replaces.
+  Object find_failovers(const Object& object, AutomaticFindings* found) const {
+    const standbys::Standby standby(object);
+    const kit::Informer& cache = shared_.informers.of("kubus.io", "volumemoves");
+    Object failed;
+    for (const Object& one : volumemoves::objects_in(cache, object.ns())) {
+      const moves::Move move(one);
+      if (!move.failover || !standby.has_claim(string_in(part_of(one, "spec"), "claim"))) continue;
+      found->fails_over |= !move.has_ended();
+      if (!move.failover->is_automatic) continue;
+      if (move.phase == moves::kSucceeded)
+        found->succeeded_at = std::max(found->succeeded_at, move.phase_time);
+      if (move.phase != moves::kFailed || move.phase_time < found->failed_at) continue;
+      found->failed_at = move.phase_time;
+      found->failure = move.message;
+      failed = one;
+    }
+    return failed;
+  }
+
+  standbys::AutomaticState follow_automatic(kit::Pass& pass, const Object& object,
+                                            const Memory& memory,
+                                            const std::string& obstacle) const {
+    constexpr std::chrono::seconds kHeardWithin{4};
+    const standbys::Standby standby(object);
+    const standbys::AutomaticState& before = standby.state.automatic;
+    if (!standby.is_automatic && !memory.refusal) return before;
+    const bus::Instant now = shared_.ports.clock.now();
+    // A new leader of the controllers must first have had the chance to hear the source.
+    AutomaticFindings found{
+        .refusal = memory.refusal.value_or(""),
+        .obstacle = obstacle,
+        .is_source_heard = now - memory.source_heard.value_or(memory.since) < kHeardWithin,
+        .is_target_heard = now - memory.target_heard.value_or(memory.since) < kHeardWithin,
+        .seconds_since_lease = (now - memory.lease_changed) / std::chrono::seconds(1)};
+    const Object failed = standby.is_automatic ? find_failovers(object, &found) : Object();
+    const int64_t time = shared_.ports.clock.wall_seconds();
+    const AutomaticDecision decision = decide_automatic(standby, memory.evidence, found, time);
+    if (decision.fails_over) {
+      if (failed) pass.remove(failed.key(), failed.uid());
+      pass.create(moves::kind(), object.ns(),
+                  moves::new_failover(standby.volumes.front().claim,
+                                      {.node = standby.source, .is_automatic = true}));
+    }
+    return {decision.state, decision.message, decision.state == before.state ? before.time : time};
+  }
+
   void judge(kit::Pass& pass) {
     constexpr std::chrono::seconds kFirstHeartbeat{3};
     const Object object = find(standbys_, pass.key());
@@ -205,11 +273,12 @@ class VolumeStandbys final : public Controller {
       state.obstacle = memory.obstacle.value_or(state.obstacle);
       if (state.obstacle.empty() && memory.evidence.target)
         state.obstacle = memory.evidence.target->obstacle;
+      state.automatic = follow_automatic(pass, object, memory, state.obstacle);
     }
     state.failover = failover_of(object);
     if (state == standby.state) return;
     json::object patch;
-    patch["status"] = state_value(state);
+    patch["status"] = state_value(state, standby.state);
     pass.merge_patch(object.key(), json::serialize(patch), "status", object.uid());
   }
 

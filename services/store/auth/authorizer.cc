@@ -300,11 +300,12 @@ class FixedRoles final : public Authorizer {
 
   static bool may_standbys(const Access& a, std::string_view node, const View& view) {
     if (a.verb == Verb::List) return a.selected_node == node;
-    if (a.name.empty() || a.verb != Verb::Get) return false;
+    const bool reports = a.verb == Verb::Patch && a.subresource == "status";
+    if (a.name.empty() || (a.verb != Verb::Get && !reports)) return false;
     Stored stored = view.find(*a.kind, a.ns, a.name);
     if (!stored) return true;
     const standbys::Standby standby(stored.object(*a.kind));
-    return standby.source == node || standby.target == node;
+    return standby.source == node || (standby.target == node && !reports);
   }
 
   static bool is_pull_secret_of_standby(const Access& a, std::string_view node, const View& view) {

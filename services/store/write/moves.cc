@@ -70,12 +70,24 @@ bool has_switched(const Scope& s, const moves::Volume& planned) {
          (planned.new_class.empty() || storage::class_of_volume(volume) == planned.new_class);
 }
 
+// Whether the standby's source has no waiver in the store, and still wants an automatic failover.
+bool has_only_lease(const Scope& s, std::string_view uid) {
+  for (const Object& object : s.env.lookups.in(s.view(), standbys::kind(), s.ns)) {
+    const standbys::Standby standby(object);
+    if (object.uid() == uid) return standby.is_automatic && !standby.is_alone;
+  }
+  return false;
+}
+
 // Returns why the move can't get that status; "" if it can.
 std::string obstacle_to_phase(const Scope& s, const moves::Move& move, const json::object& status) {
   std::string_view phase = text_in(status, "phase");
   if (move.has_ended()) return "it has ended";
   if (phase == moves::kFailed) return "";
   if (precedes_restore(s, move)) return "it is from before a restore";
+  if (phase == moves::kStopping && move.failover && move.failover->is_automatic &&
+      !has_only_lease(s, text_in(status, "standby")))
+    return "its source runs without a lease";
   if (phase == moves::kSucceeded && move.copy.state != moves::kVerified)
     return "its copy isn't verified";
   for (const moves::Volume& volume : move.volumes) {
@@ -101,9 +113,32 @@ Status check_standby_volume(const Scope& s, std::string_view name, const std::st
   return conflict(standbys::kind(), name, "its volume " + volume + " was moved or deleted");
 }
 
+// A waiver and a failover exclude each other, so the order of their writes decides between them.
+Status check_lease_report(const Scope& s, const Draft& draft) {
+  json::object rest = object_in(draft.now, "status");
+  kinds::carry(object_in(draft.old, "status"), rest, "lease");
+  if (rest != object_in(draft.old, "status") ||
+      !kinds::same(object_in(draft.old, "metadata"), object_in(draft.now, "metadata"),
+                   "finalizers"))
+    return kinds::forbidden(*draft.kind, draft.name, "a node can change only status.lease");
+  const Object standby = draft.before.object(*draft.kind);
+  for (const Object& object : s.env.lookups.in(s.view(), moves::kind(), s.ns)) {
+    const moves::Move move(object);
+    if (move.failover && move.is_active() && move.standby == standby.uid())
+      return conflict(*draft.kind, draft.name, "a failover is under way");
+  }
+  return {};
+}
+
+bool is_from_source(const Scope& s, const Draft& draft) {
+  return draft.before && s.subresource == "status" && s.caller.identity == nullptr &&
+         s.caller.actor == "kubelet:" + string_in(object_in(draft.old, "spec"), "source");
+}
+
 // Its writer decides which node gets the files. Others can only label or delete it.
 Status check_standby(const Scope& s, const Draft& draft) {
   if (draft.type == ChangeType::kDeleted) return {};
+  if (is_from_source(s, draft)) return check_lease_report(s, draft);
   auto keeps = [&](const char* part) {
     return object_in(draft.old, part) == object_in(draft.now, part);
   };

@@ -72,6 +72,7 @@ struct PeerAnswer {
   Confirmation confirmation = Confirmation::kUndecided;
   // The round of the standby's copy; "" if it has none. Release 0.4.0 doesn't set it.
   std::optional<std::string> round = {};
+  std::string reply = {};  // to a PairCall, on one line
 };
 
 class MoveFiles {
@@ -105,7 +106,7 @@ class MoveFiles {
   };
   // Gets the answer of the peer's `on_question` within three seconds, without the control plane.
   // kTimeout: its machine is silent or can't be reached. Other errors prove that it runs.
-  // `subject` is the uid of a VolumeStandby, or the name of a numbered round.
+  // `subject` is the uid of a VolumeStandby, the name of a numbered round, or a PairCall.
   virtual void ask(const Peer& peer, const std::string& subject,
                    std::function<void(const Result<PeerAnswer>&)> done) = 0;
   std::function<PeerAnswer(const std::string& subject)> on_question;

@@ -13,8 +13,9 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr const char* kStandbyQuestionHeader = "kubus-standby";
-// Its value is quoted, because it can be empty.
+// Their values are quoted, because they can be empty.
 constexpr const char* kStandbyRoundHeader = "kubus-round";
+constexpr const char* kStandbyReplyHeader = "kubus-reply";
 // In the order of Confirmation.
 constexpr std::array<const char*, 4> kConfirmationLines{"valid\n", "undecided\n", "superseded\n",
                                                         "unknown\n"};
@@ -26,12 +27,12 @@ bool means_unreachable(const Error& error) {
   return false;
 }
 
-std::optional<std::string> round_in_answer(std::string_view text) {
-  const std::string start = std::string("\r\n") + kStandbyRoundHeader + ": \"";
-  const size_t at = text.find(start);
+std::optional<std::string> quoted_header_in(std::string_view answer, const char* name) {
+  const std::string start = std::string("\r\n") + name + ": \"";
+  const size_t at = answer.find(start);
   if (at == std::string_view::npos) return std::nullopt;
-  text.remove_prefix(at + start.size());
-  return std::string(text.substr(0, text.find('"')));
+  answer.remove_prefix(at + start.size());
+  return std::string(answer.substr(0, answer.find("\"\r\n")));
 }
 
 }  // namespace
@@ -91,7 +92,9 @@ struct RsyncFiles::Question : std::enable_shared_from_this<Question> {
     if (!text.append(bytes).starts_with("HTTP/1.1 200 ")) return;
     for (size_t i = 0; i < kConfirmationLines.size(); ++i) {
       if (text.ends_with(std::string("\r\n\r\n") + kConfirmationLines[i]))
-        return finish(PeerAnswer{static_cast<Confirmation>(i), round_in_answer(text)});
+        return finish(PeerAnswer{static_cast<Confirmation>(i),
+                                 quoted_header_in(text, kStandbyRoundHeader),
+                                 quoted_header_in(text, kStandbyReplyHeader).value_or("")});
     }
   }
 
@@ -116,13 +119,15 @@ void RsyncFiles::ask(const Peer& peer, const std::string& subject,
   question->begin = ports_.clock.after({}, [=] { question->start(peer, subject); });
 }
 
-// A question changes nothing, so knowing its subject is enough to get an answer.
+// A question changes nothing, so knowing its subject is enough to get an answer. A PairCall has
+// the key of its pair.
 bool RsyncFiles::answer_question(http::Exchange& exchange) const {
   const std::string subject = exchange.request().header(kStandbyQuestionHeader);
   if (subject.empty()) return false;
   const PeerAnswer answer = on_question ? on_question(subject) : PeerAnswer{.round = ""};
   http::Headers headers;
   if (answer.round) headers.emplace_back(kStandbyRoundHeader, '"' + *answer.round + '"');
+  if (!answer.reply.empty()) headers.emplace_back(kStandbyReplyHeader, '"' + answer.reply + '"');
   exchange.respond(200, "text/plain",
                    kConfirmationLines.at(static_cast<size_t>(answer.confirmation)),
                    std::move(headers));

@@ -1,10 +1,11 @@
-// The standby's part in a failover. No round is marked meanwhile, so it promotes the copy whose
-// time it reports.
+// The standby's part in leases and in a failover. No round is marked during a failover, so it
+// promotes the copy whose time it reports.
 #include <fmt/format.h>
 
 #include "agents/kubelet/storage/standbys/replica.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/net/bytestream/keys.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -15,6 +16,46 @@ moves::Report failed_report(std::string why) {
 
 }  // namespace
 
+PairReply StandbyReplica::answer(const PairCall& call) {
+  if (record_.key_digest.empty() || digest_of_pair_key(call.key) != record_.key_digest) return {};
+  if (call.kind == PairCall::Kind::kTicket) {
+    const auto ticket = issue_ticket(call.words);
+    return ticket ? PairReply{.is_granted = true, .ticket = *ticket} : PairReply();
+  }
+  // A promotion marks the volumes in the step that checks the lease.
+  if (!check_role() || confirmation() != Confirmation::kValid) return {};
+  if (call.kind == PairCall::Kind::kWaive) {
+    lease_.waive(edges_.ports.random.uuid());
+    return {.is_granted = true, .nonce = lease_.nonce()};
+  }
+  return {.is_granted = !is_damaged_ && lease_.renew(call, copy_round(), edges_.ports.clock.now()),
+          .nonce = lease_.nonce()};
+}
+
+Result<stream::Ticket> StandbyReplica::issue_ticket(const std::vector<std::string>& words) const {
+  constexpr std::chrono::seconds kValid{30};
+  if (edges_.streams == nullptr) return stream::Ticket();
+  const stream::KeyPair keys = stream::make_keys(edges_.ports.random);
+  const std::string id = edges_.ports.random.uuid();
+  const CopyRequest request{record_.ns, record_.name, record_.uid, words, /*of_standby=*/true};
+  auto accept = [this, request, id](std::unique_ptr<stream::Stream> opened) {
+    edges_.files.accept(request, id, std::move(opened));
+  };
+  if (Status s = edges_.streams->expect({id, keys.public_key}, kValid, lifetime_.bind(accept)); !s)
+    return s.error();
+  return stream::Ticket{edges_.streams->endpoint(), edges_.streams->public_key(), keys.public_key,
+                        keys.secret_key, id};
+}
+
+// A restore of the cluster can lose a waiver, so the lease must be from after the last one.
+std::string StandbyReplica::obstacle_to_automatic(const moves::Move& move) const {
+  if (lease_.state(edges_.ports.clock.now()) != standbys::Lease::kEnded ||
+      (standby_ && standbys::Standby(standby_).is_alone))
+    return "node " + record_.peer + " has no lease that has ended";
+  if (lease_.restore() != move.restore) return "the cluster was restored after the last lease";
+  return is_damaged_ ? "the copy differed from its source in a comparison" : "";
+}
+
 void StandbyReplica::read_failover() {
   const standbys::Standby standby(standby_);
   fails_over_ = true;
@@ -22,6 +63,16 @@ void StandbyReplica::read_failover() {
     const moves::Move move = object ? moves::Move(*object) : moves::Move();
     if (!move.failover || !move.is_active() || move.standby != record_.uid ||
         move.copy.state == moves::kVerified || move.copy.state == moves::kFailed) {
+      fails_over_ = false;
+      return;
+    }
+    if (move.failover->is_automatic) {
+      std::string why = obstacle_to_automatic(move);
+      return why.empty() ? promote(*object)
+                         : report_failover(*object, failed_report(std::move(why)));
+    }
+    // No lease is renewed during a failover, so a person's waits for the fence to close.
+    if (lease_.state(edges_.ports.clock.now()) == standbys::Lease::kHeld) {
       fails_over_ = false;
       return;
     }

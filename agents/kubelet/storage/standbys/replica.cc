@@ -20,7 +20,8 @@ standbys::Report StandbyReplica::report() const {
           .error = error_,
           .copy_time = has_copy() ? record_.copy_time : 0,
           .compared_time = compared_time_,
-          .differed_time = differed_time_};
+          .differed_time = differed_time_,
+          .lease = lease_.state(edges_.ports.clock.now())};
 }
 
 Confirmation StandbyReplica::confirmation() const {
@@ -48,6 +49,8 @@ void StandbyReplica::change(const StandbyRecord& next, StandbyDisk::Done done) {
 
 void StandbyReplica::follow(const Object& standby) {
   standby_ = standby;
+  has_followed_ = true;
+  if (standby) record_.volumes = standbys::Standby(standby).volumes;  // they may have grown
   drop_broken_arrivals();
   if (saves_ || fails_over_ || ends_ || !record_.is_active()) return;
   if (is_damaged_ && !record_.is_damaged) {
@@ -56,10 +59,14 @@ void StandbyReplica::follow(const Object& standby) {
     return change(next, nullptr);
   }
   if (!standby) return end();
-  record_.endpoint = standbys::Standby(standby).source_endpoint;
+  const standbys::Standby pair(standby);
+  record_.endpoint = pair.source_endpoint;
+  record_.key_digest = pair.key_digest;
   const auto saved = disk_.records().find(record_.uid);
-  if (saved == disk_.records().end() || !saved->second.is_active()) return change(record_, nullptr);
-  if (!standbys::Standby(standby).state.failover.empty()) read_failover();
+  if (saved == disk_.records().end() || !saved->second.is_active() ||
+      saved->second.key_digest != record_.key_digest)
+    return change(record_, nullptr);
+  if (!pair.state.failover.empty()) read_failover();
 }
 
 void StandbyReplica::end() {
@@ -112,13 +119,22 @@ void StandbyReplica::set_copy_aside(const StandbyRecord& next) {
 
 // ---- rounds ----
 
-Status StandbyReplica::check_open() const {
-  if (!standby_ || saves_ || ends_ || is_damaged_ != record_.is_damaged ||
-      !disk_.records().contains(record_.uid))
+// A kubelet that has started without the store goes by its disk, which shows each promotion.
+Status StandbyReplica::check_role() const {
+  const bool is_paired =
+      has_followed_ ? bool(standby_)
+                    : !record_.key_digest.empty() && confirmation() == Confirmation::kValid;
+  if (!is_paired || ends_ || !disk_.records().contains(record_.uid))
     return Error(Code::kUnavailable, "node " + edges_.node + " isn't ready for a copy");
-  if (fails_over_ || !standbys::Standby(standby_).state.failover.empty())
+  if (fails_over_ || (standby_ && !standbys::Standby(standby_).state.failover.empty()))
     return Error(Code::kConflict, "a failover is under way");
   return {};
+}
+
+Status StandbyReplica::check_open() const {
+  if (saves_ || is_damaged_ != record_.is_damaged)
+    return Error(Code::kUnavailable, "node " + edges_.node + " isn't ready for a copy");
+  return check_role();
 }
 
 // Older files never replace a copy, unless it is set aside.
@@ -139,9 +155,8 @@ Status StandbyReplica::check_order(const RoundOffer& offer) {
 
 Status StandbyReplica::admit(const RoundOffer& offer, const SenderPtr& sender) {
   if (Status s = check_open(); !s) return s;
-  const standbys::Standby standby(standby_);
-  const auto volume = std::ranges::find(standby.volumes, offer.volume, &moves::Volume::name);
-  if (volume == standby.volumes.end())
+  const auto volume = std::ranges::find(record_.volumes, offer.volume, &moves::Volume::name);
+  if (volume == record_.volumes.end())
     return Error(Code::kForbidden, "the standby has no such volume");
   if (Status s = check_order(offer); !s) return s;
   const bool has_parent = !is_damaged_ && std::ranges::count(record_.rounds, offer.parent) > 0 &&
@@ -258,10 +273,9 @@ Status StandbyReplica::admit(const SnapshotOffer& offer, const SenderPtr& sender
                       .time = std::min(offer.time, edges_.ports.clock.wall_seconds()),
                       .has_left = true,
                       .is_round = true};
-  const standbys::Standby standby(standby_);
   for (const std::string& name : offer.volumes) {
-    const auto one = std::ranges::find(standby.volumes, name, &moves::Volume::name);
-    if (one == standby.volumes.end()) break;
+    const auto one = std::ranges::find(record_.volumes, name, &moves::Volume::name);
+    if (one == record_.volumes.end()) break;
     copy.volumes.push_back({.claim = one->claim, .name = name, .bytes = one->pool_bytes});
   }
   const auto volume = std::ranges::find(copy.volumes, offer.volume, &snapshots::Volume::name);

@@ -1,6 +1,7 @@
 // The standby's end of one pair. Loop thread only.
 #pragma once
 
+#include "agents/kubelet/storage/standbys/leases/lease_grant.h"
 #include "agents/kubelet/storage/standbys/standby_edges.h"
 
 namespace kubus::kubelet {
@@ -25,12 +26,15 @@ class StandbyReplica {
   Status admit(const RoundOffer& offer, const SenderPtr& sender);
   // The same for a snapshot, whose copy becomes an automatic LocalSnapshot of this node.
   Status admit(const SnapshotOffer& offer, const SenderPtr& sender);
+  // Refuses a call without the key of the pair.
+  PairReply answer(const PairCall& call);
   // See VolumeMover::Standbys.
   void clone(const std::vector<moves::Volume>& volumes, const std::string& round,
              StandbyDisk::Done done);
 
  private:
   bool has_copy() const;
+  Status check_role() const;
   Status check_open() const;
   Status check_order(const RoundOffer& offer);
   void change(const StandbyRecord& next, StandbyDisk::Done done);
@@ -42,7 +46,9 @@ class StandbyReplica {
   void set_copy_aside(const StandbyRecord& next);
 
   // ---- failover.cc ----
+  Result<stream::Ticket> issue_ticket(const std::vector<std::string>& words) const;
   void read_failover();
+  std::string obstacle_to_automatic(const moves::Move& move) const;
   void promote(const Object& move);
   void report_failover(const Object& move, const moves::Report& report);
 
@@ -50,6 +56,8 @@ class StandbyReplica {
   StandbyDisk& disk_;
   StandbyRecord record_;  // as on the disk, but rounds without changes advance `copy_time`
   Object standby_;
+  bool has_followed_ = false;
+  LeaseGrant lease_{edges_.ports.random.uuid()};
   bool saves_ = false, fails_over_ = false, compares_ = false, ends_ = false;
   bool is_damaged_ = record_.is_damaged;  // it is no parent, and only force promotes it
   std::string error_;

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "schemas/bus/envelope_generated.h"
+#include "agents/kubelet/storage/standbys/round_tickets.h"
 #include "schemas/lib/base/check.h"
-#include "services/common/net/bytestream/tickets.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -69,18 +68,13 @@ void RoundSender::offer(size_t index) {
   one.follows = follows_;
   if (compared_) one.compared = *compared_;
   if (sends_digest_) one.digest = digest_;
-  auto on_ticket = [this, index, one](const Result<kit::Answer>& answer) {
-    const Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-    const auto ticket = s ? stream::ticket_of(answer->outcome()) : s.error();
-    if (!ticket) return finish(Error(Code::kUnavailable, ticket.error().message));
-    const CopyRequest request{record_.ns, record_.name, record_.uid, one.words(), true};
+  auto on_ticket = [this, index, one](const Result<MoveFiles::Destination>& to) {
+    if (!to) return finish(to.error());
     work_ = edges_.files.send(
-        {*ticket, record_.peer, request},
-        {.directory = one.volume, .round = one.round, .parent = one.parent}, [](int64_t) {},
+        *to, {.directory = one.volume, .round = one.round, .parent = one.parent}, [](int64_t) {},
         std::bind_front(&RoundSender::on_sent, this, index, one.parent));
   };
-  edges_.client.call(standbys::stream_request(record_.key(), record_.uid, one.words()),
-                     of_round_.bind(on_ticket));
+  request_round_ticket(edges_, record_, one.words(), of_round_, on_ticket);
 }
 
 void RoundSender::on_sent(size_t index, const std::string& parent, const Status& status) {

@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "schemas/bus/envelope_generated.h"
-#include "services/common/net/bytestream/tickets.h"
+#include "agents/kubelet/storage/standbys/round_tickets.h"
 
 namespace kubus::kubelet {
 
@@ -55,17 +54,13 @@ void SnapshotSender::offer(size_t index) {
     const MoveFiles::Work ended = std::move(work_);
     status ? offer(index + 1) : finish(status);
   };
-  auto on_ticket = [this, one, on_sent](const Result<kit::Answer>& answer) {
-    const Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-    const auto ticket = s ? stream::ticket_of(answer->outcome()) : s.error();
-    if (!ticket) return finish(ticket.error());
-    const CopyRequest request{record_.ns, record_.name, record_.uid, one.words(), true};
+  auto on_ticket = [this, one, on_sent](const Result<MoveFiles::Destination>& to) {
+    if (!to) return finish(to.error());
     work_ = edges_.files.send(
-        {*ticket, record_.peer, request},
-        {.directory = one.volume, .round = one.id, .parent = one.parent}, [](int64_t) {}, on_sent);
+        *to, {.directory = one.volume, .round = one.id, .parent = one.parent}, [](int64_t) {},
+        on_sent);
   };
-  edges_.client.call(standbys::stream_request(record_.key(), record_.uid, one.words()),
-                     lifetime_.bind(on_ticket));
+  request_round_ticket(edges_, record_, one.words(), lifetime_, on_ticket);
 }
 
 void SnapshotSender::finish(const Status& status) {

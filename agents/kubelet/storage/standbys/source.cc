@@ -28,6 +28,7 @@ StandbySource::StandbySource(const StandbyEdges& edges, StandbyDisk& disk, Stand
       record_(std::move(record)),
       rounds_(edges, disk, record_),
       snapshots_(edges, disk, record_),
+      lease_(edges, record_, disk.overrule_file(record_)),
       is_confirmed_(!record_.is_paired),
       is_saved_(!is_new),
       is_in_store_(is_new) {
@@ -35,10 +36,12 @@ StandbySource::StandbySource(const StandbyEdges& edges, StandbyDisk& disk, Stand
 }
 
 standbys::Report StandbySource::report() const {
-  return {.uid = record_.uid,
-          .error = error_,
-          .copy_time = record_.copy_time,
-          .is_outdated = is_outdated()};
+  standbys::Report out{.uid = record_.uid,
+                       .error = error_,
+                       .copy_time = record_.copy_time,
+                       .is_outdated = is_outdated()};
+  lease_.add_to(&out);
+  return out;
 }
 
 // ---- whether the files are valid ----
@@ -78,6 +81,7 @@ void StandbySource::kill_containers() {
 void StandbySource::supersede() {
   is_superseded_ = true;
   is_confirmed_ = false;
+  lease_.abandon();
   kill_containers();
 }
 
@@ -88,6 +92,7 @@ void StandbySource::overrule() {
   answer_.reset();
   disk_.save(record_, nullptr);
   is_confirmed_ = true;
+  lease_.overrule();
   edges_.wake_pods();
 }
 
@@ -173,15 +178,37 @@ void StandbySource::flush(Flush what, VolumeMover::RoundDone done, int attempts)
   if (is_idle_) continue_after({});
 }
 
+bus::Duration StandbySource::round_period() const {
+  return record_.is_automatic ? std::chrono::seconds(standbys::kLeasedRoundSeconds) : kRoundEvery;
+}
+
+// The standby refuses rounds once the pair has ended.
+bool StandbySource::sends_without_store() const {
+  return record_.is_automatic && is_saved_ && record_.is_paired && !is_superseded_;
+}
+
 // In this order: a pair that has ended switches no volume, and a restore in between is noticed.
 void StandbySource::read_standby() {
+  // Only the store can explain a round that has failed, so it then gets more time.
+  constexpr std::chrono::milliseconds kAwaitStore{500}, kAwaitStoreAfterError{3000};
   is_idle_ = false;
-  edges_.client.get(record_.key(), lifetime_.bind([this](const Result<Object>& standby) {
-    if (!is_store_answer(standby)) return retry(standby.error());
+  if (sends_without_store()) {
+    timer_ = edges_.ports.clock.after(error_.empty() ? kAwaitStore : kAwaitStoreAfterError, [this] {
+      end_reading({Code::kTimeout, "the store is silent"});
+    });
+  }
+  edges_.client.get(record_.key(), of_reading_.bind([this](const Result<Object>& standby) {
+    if (!is_store_answer(standby)) return end_reading(standby.error());
     Reading reading;
     if (standby && standby->uid() == record_.uid) reading.standby = *standby;
     read_volume(std::move(reading), 0);
   }));
+}
+
+void StandbySource::end_reading(const Error& error) {
+  of_reading_.end_callbacks();
+  timer_.reset();
+  sends_without_store() ? prepare_round() : retry(error);
 }
 
 void StandbySource::read_volume(Reading reading, size_t index) {
@@ -189,8 +216,10 @@ void StandbySource::read_volume(Reading reading, size_t index) {
   auto on_read = [this, reading = std::move(reading), index,
                   is_last](const Result<Object>& read) mutable {
     const bool is_absent = !read && read.error().code == Code::kNotFound;
-    if (!is_store_answer(read) || (is_last && !read && !is_absent)) return retry(read.error());
+    if (!is_store_answer(read) || (is_last && !read && !is_absent))
+      return end_reading(read.error());
     if (is_last) {
+      timer_.reset();
       reading.restore = moves::restore_of(read ? *read : Object());
       return act_on(reading);
     }
@@ -200,7 +229,7 @@ void StandbySource::read_volume(Reading reading, size_t index) {
   };
   ObjectKey key = backups::system_namespace();
   if (!is_last) key = {edges_.volumes.options().kind, "", record_.volumes[index].name};
-  edges_.client.get(key, lifetime_.bind(on_read));
+  edges_.client.get(key, of_reading_.bind(on_read));
 }
 
 void StandbySource::act_on(const Reading& reading) {
@@ -213,11 +242,7 @@ void StandbySource::act_on(const Reading& reading) {
       .is_confirmed = is_confirmed_,
       .answer = answer_};
   is_in_store_ = has_standby;
-  if (has_standby) {
-    const StandbyRecord now = new_standby_record(StandbyRole::kSource, reading.standby);
-    if (std::exchange(record_.endpoint, now.endpoint) != now.endpoint) is_saved_ = false;
-    record_.volumes = now.volumes;  // they may have grown
-  }
+  if (has_standby) follow_spec(reading.standby);
   const SourceStep step = next_source_step(found);
   if (step == SourceStep::kSetAside) return set_aside(reading.left);
   if (step == SourceStep::kEnd) return end();
@@ -227,13 +252,25 @@ void StandbySource::act_on(const Reading& reading) {
   }
   if (has_asked_) confirm();
   if (answer_ == Confirmation::kValid && !std::exchange(record_.is_paired, true)) is_saved_ = false;
-  if (is_saved_ && !found.is_restored) return prepare_round();
-  record_.restore = reading.restore;
-  disk_.save(record_, lifetime_.bind([this](const Status& saved) {
-    is_saved_ = saved.ok();
-    if (!saved) return retry(saved.error());
+  auto go_on = [this, standby = reading.standby] {
+    lease_.publish(standby);
     prepare_round();
+  };
+  if (is_saved_ && !found.is_restored) return go_on();
+  record_.restore = reading.restore;
+  disk_.save(record_, lifetime_.bind([this, go_on](const Status& saved) {
+    is_saved_ = saved.ok();
+    saved ? go_on() : retry(saved.error());
   }));
+}
+
+void StandbySource::follow_spec(const Object& standby) {
+  const StandbyRecord now = new_standby_record(StandbyRole::kSource, standby);
+  if (std::exchange(record_.endpoint, now.endpoint) != now.endpoint) is_saved_ = false;
+  record_.volumes = now.volumes;  // they may have grown
+  const bool is_automatic = edges_.leases != nullptr && standbys::Standby(standby).is_automatic;
+  if (std::exchange(record_.is_automatic, is_automatic) != is_automatic) is_saved_ = false;
+  if (is_automatic && record_.pair_key.empty()) record_.pair_key = edges_.ports.random.uuid();
 }
 
 // No round is under way, so the answer holds until the next one.
@@ -262,11 +299,12 @@ void StandbySource::send_round() {
   static constexpr int kRestFactor = 5;
   const bus::Instant began = edges_.ports.clock.now();
   snapshots_.choose();
-  rounds_.send([this, began, flushes = std::exchange(flushes_, {})](const Status& status) {
+  rounds_.send([this, began, lease_end = lease_.end_for_new_round(),
+                flushes = std::exchange(flushes_, {})](const Status& status) {
     if (!status) {
       const bus::Duration took = edges_.ports.clock.now() - began;
       const Code code = status.error().code;
-      bus::Duration rest = error_.empty() ? std::chrono::seconds(1) : kRoundEvery / 2;
+      bus::Duration rest = error_.empty() ? std::chrono::seconds(1) : round_period() / 2;
       if (code == Code::kInternal || code == Code::kInvalid) rest += took * kRestFactor;
       retry(status.error(), rest);
       for (const auto& [what, done] : flushes) done(status.error());
@@ -274,7 +312,8 @@ void StandbySource::send_round() {
     }
     error_.clear();
     if (!is_superseded_) answer_.reset();
-    ask_at_ = began + kRoundEvery + kAskStandbyEvery;
+    ask_at_ = began + round_period() + kAskStandbyEvery;
+    lease_.renew(lease_end);
     // The source may give its round up meanwhile.
     auto answer = [flushes, round = record_.rounds.front()](Flush ended) {
       for (const auto& [what, done] : flushes) {
@@ -283,7 +322,7 @@ void StandbySource::send_round() {
     };
     answer(Flush::kRound);
     snapshots_.send([this, began, answer] {
-      const bus::Duration rest = kRoundEvery - (edges_.ports.clock.now() - began);
+      const bus::Duration rest = round_period() - (edges_.ports.clock.now() - began);
       continue_after(flushes_.empty() ? std::max(rest, bus::Duration()) : bus::Duration());
       answer(Flush::kRoundAndSnapshots);
     });
@@ -351,6 +390,8 @@ void StandbySource::discard(std::vector<snapshots::Volume> volumes) {
 }
 
 void StandbySource::end() {
+  constexpr std::chrono::milliseconds kWhileFencesAreLifted{200};
+  if (!lease_.lift()) return continue_after(kWhileFencesAreLifted);
   record_.role = StandbyRole::kSpare;
   record_.ended_at = edges_.ports.clock.wall_seconds();
   disk_.save(record_, lifetime_.bind([this](const Status& saved) {

@@ -2,6 +2,7 @@
 // them aside after a switch. Loop thread only.
 #pragma once
 
+#include "agents/kubelet/storage/standbys/leases/source_lease.h"
 #include "agents/kubelet/storage/standbys/rounds.h"
 #include "agents/kubelet/storage/standbys/snapshot_sender.h"
 #include "agents/kubelet/storage/standbys/validity.h"
@@ -19,6 +20,7 @@ class StandbySource {
   // or has found the standby silent.
   bool has_checked_files() const { return is_in_store_ && has_asked_; }
   RoundSender& rounds() { return rounds_; }
+  SourceLease& lease() { return lease_; }
   standbys::Report report() const;
   // Returns why nothing may use the volumes now.
   Status check_valid() const;
@@ -45,13 +47,17 @@ class StandbySource {
   void kill_containers();
   void supersede();
   bool has_news() const;
+  bus::Duration round_period() const;
+  bool sends_without_store() const;
 
   // ---- the steps, of which one runs at a time ----
   void continue_after(bus::Duration delay);
   void retry(const Error& error, bus::Duration delay = std::chrono::seconds(1));
   void read_standby();
+  void end_reading(const Error& error);
   void read_volume(Reading reading, size_t index);
   void act_on(const Reading& reading);
+  void follow_spec(const Object& standby);
   void prepare_round();
   void send_round();
   void set_aside(const std::vector<moves::Volume>& left);
@@ -63,6 +69,7 @@ class StandbySource {
   StandbyRecord record_;
   RoundSender rounds_;
   SnapshotSender snapshots_;
+  SourceLease lease_;
   bool is_confirmed_, is_saved_, is_in_store_;
   bool is_superseded_ = false, is_idle_ = false, has_ended_ = false, asks_ = false;
   bool has_asked_ = false;
@@ -71,7 +78,7 @@ class StandbySource {
   std::string error_;
   std::vector<std::pair<Flush, VolumeMover::RoundDone>> flushes_;  // that wait for the next round
   std::unique_ptr<bus::Timer> timer_;
-  Lifetime lifetime_;
+  Lifetime of_reading_, lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -259,13 +259,53 @@ void StandbyAgent::catch_up(const std::vector<std::string>& volumes, bus::Durati
     end_catch_up(id, Error(Code::kTimeout, "its round hasn't ended in time"));
   };
   catch_ups_[id] = {.done = std::move(done),
+                    .volumes = volumes,
                     .missing = missing,
                     .deadline = edges_.ports.clock.after(limit, on_deadline)};
 }
 
+// No automatic failover may take back a revert or a restore that has been reported.
 void StandbyAgent::end_catch_up(uint64_t id, const Status& status) {
   const auto ended = catch_ups_.extract(id);
-  ended.mapped().done(status);
+  const CatchUp& one = ended.mapped();
+  for (const auto& [uid, source] : sources_) {
+    auto is_its = std::bind_front(&StandbyRecord::has_volume, &source->record());
+    if (!status && std::ranges::any_of(one.volumes, is_its))
+      return source->lease().waive([done = one.done, status] { done(status); });
+  }
+  one.done(status);
+}
+
+void StandbyAgent::prepare_exit(const std::function<void()>& done) {
+  auto missing = std::make_shared<size_t>(sources_.size() + 1);
+  auto count = [missing, done] {
+    if (--*missing == 0) done();
+  };
+  for (const auto& [uid, source] : sources_) source->lease().waive_for_good(count);
+  count();
+}
+
+std::vector<StandbySource*> StandbyAgent::sources_of(const Object& pod) const {
+  std::vector<StandbySource*> out;
+  for (const auto& [uid, source] : sources_) {
+    const StandbyRecord& record = source->record();
+    auto is_its = [&](const storage::PodClaim& used) {
+      return std::ranges::count(record.volumes, used.name, &moves::Volume::claim) > 0;
+    };
+    if (record.ns == pod.ns() && std::ranges::any_of(storage::claims_of(pod), is_its))
+      out.push_back(source.get());
+  }
+  return out;
+}
+
+bool StandbyAgent::admits(const Object& pod, const std::string& sandbox) {
+  return std::ranges::all_of(sources_of(pod),
+                             [&](StandbySource* one) { return one->lease().admits(sandbox); });
+}
+
+bool StandbyAgent::was_fenced_lately(const Object& pod) const {
+  return std::ranges::any_of(sources_of(pod),
+                             [](StandbySource* one) { return one->lease().was_closed_lately(); });
 }
 
 void StandbyAgent::begin_shutdown(bus::Duration grace) {
@@ -346,7 +386,11 @@ Confirmation StandbyAgent::confirmation_of(const std::string& uid) const {
   return replicas_.contains(uid) ? replicas_.at(uid)->confirmation() : Confirmation::kUnknown;
 }
 
-PeerAnswer StandbyAgent::answer(const std::string& subject) const {
+PeerAnswer StandbyAgent::answer(const std::string& subject) {
+  if (const auto call = PairCall::of_text(subject)) {
+    if (!replicas_.contains(call->uid)) return {Confirmation::kUnknown};
+    return {.reply = replicas_.at(call->uid)->answer(*call).text()};
+  }
   if (is_numbered_round(subject)) {
     const auto is_seen = disk_.has_seen(subject);
     if (!is_seen) return {Confirmation::kUndecided};

@@ -32,6 +32,12 @@ class StandbyAgent final : public VolumeMover::Standbys {
   void begin_shutdown(bus::Duration grace);
   bool send_last_rounds();
   void cancel_shutdown() { shutdown_.reset(); }
+  // Calls back, perhaps at once, when all leases are waived and their fences lifted.
+  void prepare_exit(const std::function<void()>& done);
+  // Returns whether the leases of the Pod's claims let a container start in the sandbox.
+  bool admits(const Object& pod, const std::string& sandbox);
+  // Returns whether a fence may be why the Pod doesn't answer.
+  bool was_fenced_lately(const Object& pod) const;
   // Those whose copies this node keeps.
   const kit::Informer& informer() const { return standbys_; }
 
@@ -43,6 +49,7 @@ class StandbyAgent final : public VolumeMover::Standbys {
  private:
   struct CatchUp {
     MoveFiles::Done done;
+    std::vector<std::string> volumes = {};
     size_t missing = 0;  // results of sources
     Status status = {};
     std::unique_ptr<bus::Timer> deadline = {};
@@ -65,7 +72,8 @@ class StandbyAgent final : public VolumeMover::Standbys {
   void find_sources();
   void begin_source(const Object& standby, const std::string& restore);
   Confirmation confirmation_of(const std::string& uid) const;
-  PeerAnswer answer(const std::string& subject) const;
+  PeerAnswer answer(const std::string& subject);
+  std::vector<StandbySource*> sources_of(const Object& pod) const;
 
   StandbyEdges edges_;
   StandbyDisk disk_;

@@ -141,7 +141,7 @@ void StandbyDisk::save(const StandbyRecord& record, Done done) {
   auto job = [folder = state_dir_ + "/standbys", file = record_file(record.uid),
               text = record_text(record)] {
     Status s = exists(file) ? Status() : make_durable_directory(folder);
-    if (s) s = write_file(file, text);
+    if (s) s = write_file(file, text, kSecretMode);
     return s ? sync_directory(folder) : s;
   };
   const auto saving = saving_.insert(record.uid);

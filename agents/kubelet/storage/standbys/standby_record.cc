@@ -21,7 +21,9 @@ constexpr std::pair<const char*, std::string StandbyRecord::*> kStandbyTexts[] =
     {"endpoint", &StandbyRecord::endpoint},
     {"restore", &StandbyRecord::restore},
     {"newerRound", &StandbyRecord::newer_round},
-    {"givenUpRound", &StandbyRecord::given_up_round}};
+    {"givenUpRound", &StandbyRecord::given_up_round},
+    {"key", &StandbyRecord::pair_key},
+    {"keyDigest", &StandbyRecord::key_digest}};
 constexpr std::pair<const char*, int64_t StandbyRecord::*> kStandbyTimes[] = {
     {"copyTime", &StandbyRecord::copy_time},
     {"comparedAt", &StandbyRecord::compared_at},
@@ -29,7 +31,8 @@ constexpr std::pair<const char*, int64_t StandbyRecord::*> kStandbyTimes[] = {
 constexpr std::pair<const char*, bool StandbyRecord::*> kStandbyFlags[] = {
     {"paired", &StandbyRecord::is_paired},
     {"cloned", &StandbyRecord::was_cloned},
-    {"damaged", &StandbyRecord::is_damaged}};
+    {"damaged", &StandbyRecord::is_damaged},
+    {"automatic", &StandbyRecord::is_automatic}};
 
 constexpr const char* kSnapshotOfferWord = "@snapshot";
 

@@ -31,6 +31,9 @@ struct StandbyRecord {
   bool was_cloned = false, is_damaged = false;  // of a standby's copy
   // Of a source: the standby's round if the files lack it, and such a round that root has given up.
   std::string newer_round = {}, given_up_round = {};
+  // Of a source: it wants a lease. Its key stays afterwards, and the standby has the key's digest.
+  bool is_automatic = false;
+  std::string pair_key = {}, key_digest = {};
 
   bool is_active() const { return role == StandbyRole::kSource || role == StandbyRole::kReplica; }
   bool has_volume(std::string_view volume) const;

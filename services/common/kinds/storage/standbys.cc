@@ -136,11 +136,14 @@ wire::RequestT stream_request(const ObjectKey& standby, const std::string& uid,
 }
 
 // A sandboxed runtime takes its packets from the interface, past the hooks of nftables.
-std::string_view obstacle_to_fence(const Object& pod) {
+std::string obstacle_to_fence(const Object& pod) {
   const auto* spec = pod.as<core::v1::Pod>()->spec();
   if (spec == nullptr) return "";
-  if (spec->host_network().value_or(false)) return "uses hostNetwork";
-  return text_of(spec->runtime_class_name()).empty() ? "" : "has a runtimeClassName";
+  if (spec->host_network().value_or(false))
+    return fmt::format("pod/{} uses hostNetwork, which no fence can hold", pod.name());
+  if (text_of(spec->runtime_class_name()).empty()) return "";
+  return fmt::format("pod/{} has a runtimeClassName, and its runtime may bypass the fence",
+                     pod.name());
 }
 
 std::string choice_of_copies(const ObjectKey& standby, std::string_view source) {

@@ -133,8 +133,8 @@ const schema::KindInfo& kind();
 wire::RequestT stream_request(const ObjectKey& standby, const std::string& uid,
                               std::vector<std::string> words);
 
-// Returns why no fence can hold the Pod, as in "uses hostNetwork"; "" if one can.
-std::string_view obstacle_to_fence(const Object& pod);
+// Returns why no fence can hold the Pod; "" if one can.
+std::string obstacle_to_fence(const Object& pod);
 
 // Returns the two commands that end the phase Ahead.
 std::string choice_of_copies(const ObjectKey& standby, std::string_view source);
