@@ -325,6 +325,26 @@ def reboot(w: World) -> None:
     w.check_rest(m1)
 
 
+def night(w: World) -> None:
+    m1, m2, m3 = (w.install(w.machine()) for _ in range(3))
+    sh(m1, "kubus up --schedulable --pool 256Mi")
+    join = sh(m1, "kubus token create --control-plane")
+    for machine in (m2, m3):
+        sh(machine, f"{join.strip()} --pool 256Mi")
+    sh(m1, "kubus image import /opt/kubus/images/web.tar; kubus cordon m1 m3; mkdir shop; cd shop; cat >compose.yaml; kubus compose up",
+       "{volumes: {orders: {x-kubus-standby: true, x-kubus-size: 16m}}, "
+       "services: {db: {image: 'kubus.local/web:1', init: true, command: [-c, 'exec sleep 1000'], volumes: ['orders:/data']}}}")
+    in_database = "kubus exec -n shop deployment/db --"
+    sh(m1, f"{in_database} sh -c 'echo 4711 >/data/rows'; kubus uncordon m1 m3")
+    await_standby(m1, "shop")
+    before = sh(m1, pods := "kubus get pods -n shop -o name")
+    with Page("guides/automatic-failover", w.named) as page:
+        page.through(2)
+    check(sh(m1, pods) == before, "the database has restarted")
+    m2.destroy()
+    wait_for("the database isn't back", lambda: "4711" in sh(m1, f"{in_database} cat /data/rows"), 90)
+
+
 @dataclass
 class Story:
     play: Callable[[World], None]
@@ -338,4 +358,5 @@ STORIES = {story.play.__name__: story for story in (
     Story(events, needs_archive=False, needs_internet=False, needs_wheels=True), Story(manifests, needs_archive=False, needs_internet=False),
     Story(subscribe, needs_archive=False, needs_internet=False),
     Story(deploy), Story(replacement), Story(death), Story(disaster), Story(offline),
-    Story(move, needs_internet=False), Story(upgrade, needs_internet=False), Story(reboot, needs_archive=False, needs_internet=False))}
+    Story(move, needs_internet=False), Story(upgrade, needs_internet=False), Story(reboot, needs_archive=False, needs_internet=False),
+    Story(night, needs_archive=False, needs_internet=False))}

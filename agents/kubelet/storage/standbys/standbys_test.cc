@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agents/kubelet/storage/standbys/leases/lease_grant.h"
 #include "agents/kubelet/storage/standbys/round_history.h"
 #include "agents/kubelet/storage/standbys/standby_record.h"
 #include "agents/kubelet/storage/standbys/validity.h"
@@ -116,6 +117,53 @@ TEST(RoundHistories, StaySmallAndStillIncludeTheRoundOfAVeryOldStandby) {
   EXPECT_EQ(std::ranges::count(history.text(), '\n'), RoundHistory::kMaxSeries);
   EXPECT_TRUE(history.includes(oldest));
   EXPECT_FALSE(history.includes(round_name("a", "other", history.next_number() - 1)));
+}
+
+PairCall renewal_of(const LeaseGrant& grant, int seconds) {
+  return {.kind = PairCall::Kind::kRenew,
+          .round = "r1",
+          .nonce = grant.nonce(),
+          .duration = std::chrono::seconds(seconds)};
+}
+
+bus::Instant at_second(int second) {
+  return bus::Instant() + std::chrono::seconds(second);
+}
+
+TEST(GrantOfALease, EndsAfterTheSourcesFenceAndIsNeverShortened) {
+  LeaseGrant grant("first");
+  EXPECT_EQ(grant.state(at_second(100)), standbys::Lease::kNone);
+  ASSERT_TRUE(grant.renew(renewal_of(grant, 14), "r1", at_second(100)));
+  ASSERT_TRUE(grant.renew(renewal_of(grant, 7), "r1", at_second(101)));
+  EXPECT_EQ(grant.state(at_second(115)), standbys::Lease::kHeld);
+  EXPECT_EQ(grant.state(at_second(116)), standbys::Lease::kEnded);
+}
+
+TEST(GrantOfALease, RefusesAnotherRoundAndALongerLoss) {
+  LeaseGrant grant("first");
+  EXPECT_FALSE(grant.renew(renewal_of(grant, 14), "r0", at_second(100)));
+  EXPECT_FALSE(grant.renew(renewal_of(grant, 16), "r1", at_second(100)));
+  EXPECT_EQ(grant.state(at_second(200)), standbys::Lease::kNone);
+}
+
+TEST(GrantOfALease, RefusesARenewalThatAWaiverHasOvertaken) {
+  LeaseGrant grant("first");
+  const PairCall late = renewal_of(grant, 14);
+  ASSERT_TRUE(grant.renew(late, "r1", at_second(100)));
+  grant.waive("second");
+  EXPECT_FALSE(grant.renew(late, "r1", at_second(110)));
+  EXPECT_EQ(grant.state(at_second(200)), standbys::Lease::kNone);
+  EXPECT_TRUE(grant.renew(renewal_of(grant, 14), "r1", at_second(200)));
+}
+
+TEST(CallOfAPair, IsNoOtherSubjectAndNoOtherReplyGrantsIt) {
+  for (const char* text : {"", "5f1c-uid", "17", "{}", R"({"call":"renew","words":[1]})"}) {
+    EXPECT_FALSE(PairCall::of_text(text)) << text;
+    EXPECT_FALSE(PairReply::of_text(text).is_granted) << text;
+  }
+  const PairCall call{.uid = "u", .key = "k", .words = {"a", "", "\"\r\n"}};
+  EXPECT_FALSE(call.text().contains('\n'));
+  EXPECT_EQ(PairCall::of_text(call.text()).value_or(PairCall()).words, call.words);
 }
 
 }  // namespace

@@ -88,14 +88,15 @@ agents::LeaseEnd SourceLease::end_for_new_round() const {
 // The fences stand before the standby counts on them, and are extended only once it has agreed.
 void SourceLease::renew(const agents::LeaseEnd& end) {
   if (!wants_lease() || state_ == State::kAbandoned) return;
-  if (end.left(edges_.ports.clock) <= (fences_.end() ? kWaiveWithLeft : kRearmWithLeft)) return;
-  const bool was_free = !fences_.end(), was_waived = state_ == State::kWaived;
+  // Only a waiver that has arrived shows that there is a way out of the fences.
+  const bool was_waived = state_ == State::kWaived;
+  if (!fences_.end() && !was_waived) return;
+  if (end.left(edges_.ports.clock) <= (was_waived ? kRearmWithLeft : kWaiveWithLeft)) return;
   enter(State::kRenewing);
-  auto on_fenced = [this, end, was_free, was_waived](const Status& status) {
+  auto on_fenced = [this, end, was_waived](const Status& status) {
     if (status) return send_renewal(end, /*attempts=*/2);
     on_fence_failed(status.error());
-    enter(was_waived ? State::kWaived : State::kUnsure);
-    if (was_free || was_waived) fences_.set(std::nullopt);
+    was_waived ? on_waived() : enter(State::kUnsure);
   };
   fences_.set(fences_.end().value_or(end), of_state_.bind(on_fenced));
 }
@@ -177,7 +178,10 @@ void SourceLease::seek_waiver() {
   write_status({{"alone", edges_.ports.random.uuid()}}, {},
                of_state_.bind([this](const Result<Object>& written) {
                  search_.asks_store = false;
-                 if (written) on_waived();
+                 if (written) return on_waived();
+                 if (!std::exchange(search_.has_warned, true))
+                   edges_.ports.log.warn(fmt::format("waiving the lease of {}/{}: {}", record_.ns,
+                                                     record_.name, written.error().message));
                }));
 }
 

@@ -56,6 +56,7 @@ class SourceLease {
   // The requests for one waiver.
   struct Search {
     bool has_probed = false, probes = false, asks_standby = false, asks_store = false;
+    bool has_warned = false;
   };
 
   void enter(State state);
