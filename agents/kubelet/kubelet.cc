@@ -343,7 +343,7 @@ std::vector<FencedSandbox> Kubelet::sandboxes_of(const StandbyRecord& record) co
   for (const moves::Volume& one : record.volumes) {
     const std::string path = path_of_directory(options_.state_dir, directory_name(one.name, true));
     for (const auto& [pod, id] : workers_.sandboxes_with(record.ns, one.claim, path))
-      out.push_back({id, pod ? standbys::obstacle_to_fence(pod) : ""});
+      out.push_back({id, pod ? standbys_->obstacle_to_fence(pod) : ""});
   }
   return out;
 }

@@ -56,15 +56,17 @@ bool PodWorkers::awaits_leases(const std::string& uid, const std::string& contai
 std::vector<std::pair<Object, std::string>> PodWorkers::sandboxes_with(
     std::string_view ns, const std::string& claim, const std::string& directory) const {
   std::vector<std::pair<Object, std::string>> out;
-  for (const auto& [uid, worker] : workers_) {
+  // An orphan has no worker until the store has listed the Pods.
+  for (const std::string& uid : runtime_view_.uids()) {
     if (!uses_claim(uid, ns, claim, directory)) continue;
     const auto observed = runtime_view_.of(uid);
+    const Object pod = workers_.contains(uid) ? workers_.at(uid).pod.value_or(Object()) : Object();
     for (const SandboxStatus& sandbox : observed->sandboxes) {
       auto is_in_it = [&](const ContainerStatus& run) {
         return may_run(run) && (run.sandbox_id.empty() || run.sandbox_id == sandbox.id);
       };
       if (sandbox.ready || std::ranges::any_of(observed->containers, is_in_it))
-        out.emplace_back(worker.pod.value_or(Object()), sandbox.id);
+        out.emplace_back(pod, sandbox.id);
     }
   }
   return out;

@@ -296,7 +296,8 @@ bool PodWorkers::may_use(std::string_view ns, const std::string& claim,
 
 bool PodWorkers::uses_claim(const std::string& uid, std::string_view ns, const std::string& claim,
                             const std::string& directory) const {
-  const std::optional<Object>& pod = workers_.at(uid).pod;
+  const auto worker = workers_.find(uid);
+  const std::optional<Object> pod = worker == workers_.end() ? std::nullopt : worker->second.pod;
   if (!pod) return identity_.may_mount && has_view_of(identity_.pod_dir(uid), directory);
   return pod->ns() == ns &&
          std::ranges::count(storage::claims_of(*pod), claim, &storage::PodClaim::name) > 0;

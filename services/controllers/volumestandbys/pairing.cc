@@ -88,11 +88,14 @@ class Group {
   }
 
   std::string refusal_of_automatic() const {
-    for (const std::string& name : {move_.source, move_.target}) {
-      const Object node = survey_.find("nodes", name);
-      if (node && !node.annotation(standbys::kHoldsLeases))
+    for (const auto& [key, node] : informers_.of("", "nodes").all()) {
+      const std::string& name = key.second;
+      const bool is_paired = name == move_.source || name == move_.target;
+      // The store of an earlier release refuses waivers.
+      if ((is_paired || node.label(control_plane::kRole)) &&
+          !node.annotation(standbys::kHoldsLeases))
         return "node " + name + " runs an earlier release, and needs `kubus upgrade`";
-      if (is_vital_to_store(name))
+      if (is_paired && is_vital_to_store(name))
         return fmt::format(
             "the control plane stops without node {}; give it three members, or keep the claim and "
             "its standby on other machines",

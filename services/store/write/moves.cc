@@ -132,7 +132,7 @@ Status check_lease_report(const Scope& s, const Draft& draft) {
 
 bool is_from_source(const Scope& s, const Draft& draft) {
   return draft.before && s.subresource == "status" && s.caller.identity == nullptr &&
-         s.caller.actor == "kubelet:" + string_in(object_in(draft.old, "spec"), "source");
+         s.caller.actor == "kubelet:" + standbys::Standby(draft.before.object(*draft.kind)).source;
 }
 
 // Its writer decides which node gets the files. Others can only label or delete it.

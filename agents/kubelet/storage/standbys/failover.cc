@@ -71,11 +71,6 @@ void StandbyReplica::read_failover() {
       return why.empty() ? promote(*object)
                          : report_failover(*object, failed_report(std::move(why)));
     }
-    // No lease is renewed during a failover, so a person's waits for the fence to close.
-    if (lease_.state(edges_.ports.clock.now()) == standbys::Lease::kHeld) {
-      fails_over_ = false;
-      return;
-    }
     if (move.failover->force) return promote(*object);
     if (is_damaged_)
       return report_failover(
@@ -98,6 +93,11 @@ void StandbyReplica::read_failover() {
 }
 
 void StandbyReplica::promote(const Object& move) {
+  // No lease is renewed during a failover, so a person's begins again until the fence has closed.
+  if (lease_.state(edges_.ports.clock.now()) == standbys::Lease::kHeld) {
+    fails_over_ = false;
+    return;
+  }
   if (!has_copy()) return report_failover(move, failed_report("the standby has no complete copy"));
   const int64_t not_before = moves::Move(move).failover.value_or(moves::Failover()).not_before;
   if (record_.copy_time < not_before) {

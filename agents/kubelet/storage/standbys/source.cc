@@ -189,11 +189,11 @@ bool StandbySource::sends_without_store() const {
 
 // In this order: a pair that has ended switches no volume, and a restore in between is noticed.
 void StandbySource::read_standby() {
-  // Only the store can explain a round that has failed, so it then gets more time.
-  constexpr std::chrono::milliseconds kAwaitStore{500}, kAwaitStoreAfterError{3000};
+  constexpr std::chrono::seconds kAwaitStore{2};
   is_idle_ = false;
+  read_at_ = edges_.ports.clock.now();
   if (sends_without_store()) {
-    timer_ = edges_.ports.clock.after(error_.empty() ? kAwaitStore : kAwaitStoreAfterError, [this] {
+    timer_ = edges_.ports.clock.after(kAwaitStore, [this] {
       end_reading({Code::kTimeout, "the store is silent"});
     });
   }
@@ -208,7 +208,7 @@ void StandbySource::read_standby() {
 void StandbySource::end_reading(const Error& error) {
   of_reading_.end_callbacks();
   timer_.reset();
-  sends_without_store() ? prepare_round() : retry(error);
+  sends_without_store() ? prepare_round(/*has_read=*/false) : retry(error);
 }
 
 void StandbySource::read_volume(Reading reading, size_t index) {
@@ -239,7 +239,7 @@ void StandbySource::act_on(const Reading& reading) {
       .fails_over = has_standby && !standbys::Standby(reading.standby).state.failover.empty(),
       .has_left = !reading.left.empty(),
       .is_restored = reading.restore != record_.restore,
-      .is_confirmed = is_confirmed_,
+      .is_confirmed = is_confirmed_ && !lease_.is_closed(),
       .answer = answer_};
   is_in_store_ = has_standby;
   if (has_standby) follow_spec(reading.standby);
@@ -254,7 +254,7 @@ void StandbySource::act_on(const Reading& reading) {
   if (answer_ == Confirmation::kValid && !std::exchange(record_.is_paired, true)) is_saved_ = false;
   auto go_on = [this, standby = reading.standby] {
     lease_.publish(standby);
-    prepare_round();
+    prepare_round(/*has_read=*/true);
   };
   if (is_saved_ && !found.is_restored) return go_on();
   record_.restore = reading.restore;
@@ -274,13 +274,13 @@ void StandbySource::follow_spec(const Object& standby) {
 }
 
 // No round is under way, so the answer holds until the next one.
-void StandbySource::prepare_round() {
+void StandbySource::prepare_round(bool has_read) {
   if (!record_.is_paired)
     return retry({Code::kUnavailable, "waiting for an answer from node " + record_.peer});
   if (rounds_.knows_copy() && !is_outdated()) return send_round();
-  auto on_end = [this](const Result<PeerAnswer>& answer) {
+  auto on_end = [this, has_read](const Result<PeerAnswer>& answer) {
     on_answer(answer);
-    if (has_asked_) confirm();  // the store has, before the question
+    if (has_asked_ && has_read) confirm();  // the store has, before the question
     if (Status s = check_valid(); !s) return retry(s.error(), kAskStandbyEvery);
     if (!answer) {
       return retry({Code::kUnavailable, fmt::format("asking the standby on {}: {}", record_.peer,
@@ -321,8 +321,8 @@ void StandbySource::send_round() {
       }
     };
     answer(Flush::kRound);
-    snapshots_.send([this, began, answer] {
-      const bus::Duration rest = round_period() - (edges_.ports.clock.now() - began);
+    snapshots_.send([this, answer] {
+      const bus::Duration rest = round_period() - (edges_.ports.clock.now() - read_at_);
       continue_after(flushes_.empty() ? std::max(rest, bus::Duration()) : bus::Duration());
       answer(Flush::kRoundAndSnapshots);
     });

@@ -58,7 +58,7 @@ class StandbySource {
   void read_volume(Reading reading, size_t index);
   void act_on(const Reading& reading);
   void follow_spec(const Object& standby);
-  void prepare_round();
+  void prepare_round(bool has_read);
   void send_round();
   void set_aside(const std::vector<moves::Volume>& left);
   void discard(std::vector<snapshots::Volume> volumes);
@@ -74,7 +74,7 @@ class StandbySource {
   bool is_superseded_ = false, is_idle_ = false, has_ended_ = false, asks_ = false;
   bool has_asked_ = false;
   std::optional<Confirmation> answer_;  // since the last acknowledged round
-  bus::Instant ask_at_;
+  bus::Instant ask_at_, read_at_;
   std::string error_;
   std::vector<std::pair<Flush, VolumeMover::RoundDone>> flushes_;  // that wait for the next round
   std::unique_ptr<bus::Timer> timer_;

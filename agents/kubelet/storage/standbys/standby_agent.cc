@@ -303,6 +303,12 @@ bool StandbyAgent::admits(const Object& pod, const std::string& sandbox) {
                              [&](StandbySource* one) { return one->lease().admits(sandbox); });
 }
 
+// A sandbox has one fence, which can't follow two leases.
+std::string StandbyAgent::obstacle_to_fence(const Object& pod) const {
+  if (sources_of(pod).size() <= 1) return standbys::obstacle_to_fence(pod);
+  return fmt::format("the claims of pod/{} have different standbys", pod.name());
+}
+
 bool StandbyAgent::was_fenced_lately(const Object& pod) const {
   return std::ranges::any_of(sources_of(pod),
                              [](StandbySource* one) { return one->lease().was_closed_lately(); });

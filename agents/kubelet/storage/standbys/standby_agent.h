@@ -36,6 +36,8 @@ class StandbyAgent final : public VolumeMover::Standbys {
   void prepare_exit(const std::function<void()>& done);
   // Returns whether the leases of the Pod's claims let a container start in the sandbox.
   bool admits(const Object& pod, const std::string& sandbox);
+  // Returns why no fence can hold the Pod; "" if one can.
+  std::string obstacle_to_fence(const Object& pod) const;
   // Returns whether a fence may be why the Pod doesn't answer.
   bool was_fenced_lately(const Object& pod) const;
   // Those whose copies this node keeps.

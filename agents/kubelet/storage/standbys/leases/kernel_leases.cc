@@ -89,6 +89,7 @@ class KernelLeases final : public LeaseEdge {
     runtime_.sandbox_network(
         sandbox, lifetime_.bind([this, sandbox, end, done](const Result<std::string>& path) {
           if (!path) return done(path.error());
+          if (path->empty() && !end) return done({});
           if (path->empty())
             return done(Error(Code::kInvalid, "the runtime names no network of the sandbox"));
           apply(networks_[sandbox] = *path, end, done);
@@ -112,6 +113,7 @@ class KernelLeases final : public LeaseEdge {
   void apply(const std::string& network, std::optional<agents::LeaseEnd> end, Done done) {
     auto job = [network, end] {
       Status out;
+      if (!end && !exists(network)) return out;
       std::jthread([&] {
         const bus::Instant now{std::chrono::steady_clock::now().time_since_epoch().count()};
         out = enter_network(network);

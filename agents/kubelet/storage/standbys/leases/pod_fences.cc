@@ -43,30 +43,33 @@ void PodFences::sync() {
     return std::ranges::count(sandboxes, one.first, &FencedSandbox::id) == 0;
   });
   if (std::exchange(has_unknown_fences_, false)) {
-    for (const FencedSandbox& one : sandboxes) {
-      if (one.obstacle.empty()) applied_[one.id] = {};
-    }
+    for (const FencedSandbox& one : sandboxes) applied_[one.id] = {};
   }
   for (const FencedSandbox& one : sandboxes) {
     const auto applied = applied_.find(one.id);
-    if ((applied == applied_.end() ? End() : applied->second) != end_) return apply(one);
+    if ((applied == applied_.end() ? End() : applied->second) == end_) continue;
+    if (end_ && !one.obstacle.empty()) refusals_.try_emplace(one.id, Code::kInvalid, one.obstacle);
+    if (!refusals_.contains(one.id)) return apply(one.id);
   }
+  const auto refusals = std::exchange(refusals_, {});
+  if (!refusals.empty()) return finish(refusals.begin()->second);
   finish(end_ ? Status() : remember(end_));
 }
 
-void PodFences::apply(const FencedSandbox& sandbox) {
-  if (!sandbox.obstacle.empty()) return finish(Error(Code::kInvalid, sandbox.obstacle));
+void PodFences::apply(const std::string& sandbox) {
   applies_ = true;
-  auto on_fenced = [this, id = sandbox.id, end = end_](const Status& status) {
+  auto on_fenced = [this, sandbox, end = end_](const Status& status) {
     applies_ = false;
-    if (!status) return finish(status);
-    const bool was_ready = is_ready(id);
-    applied_.erase(id);
-    if (end) applied_[id] = *end;
-    if (!was_ready) edges_.wake_pods();
+    if (!status) {
+      refusals_.emplace(sandbox, status.error());
+    } else if (end) {
+      applied_[sandbox] = *end;
+    } else {
+      applied_.erase(sandbox);
+    }
     sync();
   };
-  edges_.leases->fence(sandbox.id, end_, lifetime_.bind(on_fenced));
+  edges_.leases->fence(sandbox, end_, lifetime_.bind(on_fenced));
 }
 
 void PodFences::finish(const Status& status) {

@@ -13,7 +13,7 @@ class PodFences {
   PodFences(const StandbyEdges& edges, const StandbyRecord& record);
 
   const End& end() const { return end_; }
-  // Calls back, perhaps at once, when all sandboxes have that end or one has refused it. The
+  // Calls back, perhaps at once, when all sandboxes have that end or have refused it. The
   // callback of an earlier call is dropped.
   void set(End end, LeaseEdge::Done done = nullptr);
   // Fences new sandboxes, and repeats what has failed.
@@ -25,7 +25,7 @@ class PodFences {
 
  private:
   Status remember(const End& end);
-  void apply(const FencedSandbox& sandbox);
+  void apply(const std::string& sandbox);
   void finish(const Status& status);
 
   const StandbyEdges& edges_;
@@ -34,6 +34,7 @@ class PodFences {
   bool is_remembered_ = false;  // by the edge, before the first fence and until after the last
   bool has_unknown_fences_ = false, applies_ = false;
   std::map<std::string, agents::LeaseEnd> applied_;  // by sandbox
+  std::map<std::string, Error> refusals_;            // in the present pass over the sandboxes
   LeaseEdge::Done done_;
   Lifetime lifetime_;
 };

@@ -4,6 +4,8 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "services/common/kinds/backups/restores.h"
+
 namespace kubus::kubelet {
 namespace {
 
@@ -11,7 +13,7 @@ namespace {
 // waiver, only a quick round takes a lease again, or slow ones would alternate between the two.
 constexpr std::chrono::seconds kLeaseTime{standbys::kLeaseSeconds}, kWaiveWithLeft{6},
     kRearmWithLeft{12};
-constexpr std::chrono::seconds kRenewalTakes{2}, kAskStoreAfter{1}, kFenceAgainAfter{60};
+constexpr std::chrono::seconds kRenewalTakes{2}, kAskStoreAfter{1}, kFenceAgainAfter{10};
 
 }  // namespace
 
@@ -51,7 +53,7 @@ void SourceLease::watch() {
   timer_ = edges_.ports.clock.after(kWatchEvery, [this] { watch(); });
   fences_.sync();
   if (std::exchange(holds_pods_, false)) edges_.wake_pods();
-  if (fences_.end() && fences_.end()->left(edges_.ports.clock) <= bus::Duration()) {
+  if (is_closed()) {
     if (!was_closed_lately())
       edges_.ports.log.warn(fmt::format(
           "the lease of {}/{} has ended, so its Pods are fenced. {}{} anyway, run `touch {}` there "
@@ -154,7 +156,7 @@ void SourceLease::write_status(boost::json::object lease, Revision revision,
 
 // A source with a dead disk must not rule out the failover.
 void SourceLease::seek_waiver() {
-  if (!search_.has_probed && !is_ending_) {
+  if (!search_.has_probed && !is_ending_ && edges_.leases != nullptr) {
     if (std::exchange(search_.probes, true)) return;
     return edges_.leases->probe_pool(of_state_.bind([this](const Status& status) {
       if (!status && !has_pool_failed_) edges_.ports.log.error(status.error().message);
@@ -174,14 +176,28 @@ void SourceLease::seek_waiver() {
   if (edges_.ports.clock.now() - entered_at_ < kAskStoreAfter ||
       std::exchange(search_.asks_store, true))
     return;
-  // A new text makes a new revision, also if `alone` was set.
+  ask_store();
+}
+
+// A new text makes a new revision, also if `alone` was set. A restore may have hidden a failover
+// from the store, so its waiver counts only if the source has dealt with the last restore.
+void SourceLease::ask_store() {
+  auto on_error = [this](const std::string& why) {
+    search_.asks_store = false;
+    if (!std::exchange(search_.has_warned, true))
+      edges_.ports.log.warn(
+          fmt::format("waiving the lease of {}/{}: {}", record_.ns, record_.name, why));
+  };
+  auto on_system = [this, on_error](const Result<Object>& system) {
+    if (!system && system.error().code != Code::kNotFound) return on_error(system.error().message);
+    if (moves::restore_of(system ? *system : Object()) != record_.restore)
+      return on_error("the cluster was restored, so only the standby knows of a failover");
+    on_waived();
+  };
   write_status({{"alone", edges_.ports.random.uuid()}}, {},
-               of_state_.bind([this](const Result<Object>& written) {
-                 search_.asks_store = false;
-                 if (written) return on_waived();
-                 if (!std::exchange(search_.has_warned, true))
-                   edges_.ports.log.warn(fmt::format("waiving the lease of {}/{}: {}", record_.ns,
-                                                     record_.name, written.error().message));
+               of_state_.bind([this, on_error, on_system](const Result<Object>& written) {
+                 if (!written) return on_error(written.error().message);
+                 edges_.client.get(backups::system_namespace(), of_state_.bind(on_system));
                }));
 }
 
@@ -207,6 +223,7 @@ void SourceLease::waive(std::function<void()> done) {
 }
 
 void SourceLease::waive_for_good(std::function<void()> done) {
+  if (has_pool_failed_) return done();
   is_ending_ = true;
   waive([this, done = std::move(done)] {
     fences_.set(fences_.end(), [done](const Status&) { done(); });
@@ -234,11 +251,14 @@ bool SourceLease::lift() {
 bool SourceLease::admits(const std::string& sandbox) {
   if (record_.pair_key.empty()) return true;
   fences_.sync();
-  const PodFences::End& end = fences_.end();
-  const bool may_run = end ? end->left(edges_.ports.clock) > bus::Duration() : is_free_;
+  const bool may_run = fences_.end() ? !is_closed() : is_free_;
   const bool is_admitted = may_run && fences_.is_ready(sandbox);
   holds_pods_ |= !is_admitted;
   return is_admitted;
+}
+
+bool SourceLease::is_closed() const {
+  return fences_.end() && fences_.end()->left(edges_.ports.clock) <= bus::Duration();
 }
 
 bool SourceLease::was_closed_lately() const {

@@ -39,6 +39,7 @@ class SourceLease {
 
   // Returns whether a container may start in the sandbox. Pods are woken when that changes.
   bool admits(const std::string& sandbox);
+  bool is_closed() const;
   // Returns whether the fences are closed, or were so a moment ago.
   bool was_closed_lately() const;
   void add_to(standbys::Report* report) const;
@@ -66,6 +67,7 @@ class SourceLease {
   void send_renewal(const agents::LeaseEnd& end, int attempts);
   void on_fence_failed(const Error& error);
   void seek_waiver();
+  void ask_store();
   void on_waived();
   void set_free();
   void write_status(boost::json::object lease, Revision revision,
