@@ -15,7 +15,8 @@ component(sim
        checkers/keeper_rules.cc cluster/keepers.cc workload/machines.cc
        workload/filler.cc workload/guarded.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
        checkers/volume_rules.cc cluster/volumes.cc workload/moves.cc
-       checkers/standby_rules.cc cluster/pool.cc workload/standbys.cc
+       checkers/standby_rules.cc cluster/pool.cc workload/switcher.cc
+       cluster/kernel.cc faults/outages.cc workload/episode.cc workload/saboteur.cc
   TESTS cluster/keepers_test.cc cluster/members_test.cc scenario/scenario_test.cc
   TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim
@@ -28,7 +29,7 @@ file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.sim)
 foreach(scenario ${scenarios})
   get_filename_component(name ${scenario} NAME_WE)
   set(seeds 2)
-  if(name STREQUAL mixed OR name STREQUAL replication OR name STREQUAL standbys)
+  if(name STREQUAL mixed OR name STREQUAL replication OR name STREQUAL standbys OR name STREQUAL failovers)
     set(seeds 10)
   endif()
   add_test(NAME sim_${name} COMMAND kubus-sim --scenario ${name} --seeds ${seeds})

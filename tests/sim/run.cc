@@ -124,6 +124,7 @@ class Run {
     for (const Step& step : scenario_.setup) users_.push_back(make_setup(stage_, step));
     cluster_.world.run_for(seconds(1));
     settles(minutes(2), [this] { return unsettled(chronicle_); });
+    while (story_.wrongs() == 0 && std::ranges::any_of(users_, &User::delays_faults)) pass_second();
   }
 
   // Runs users and faults. Checks the invariants each second.

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/storage/moves/marks.h"
+#include "agents/kubelet/storage/standbys/leases/pair_call.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/snapshots.h"
@@ -52,6 +53,11 @@ StandbyRules::StandbyRules(Cluster& cluster, Chronicle& chronicle, Story& story)
       ports_(cluster.outside("applications").ports()),
       revision_(chronicle.position().value()) {
   cluster_.on_containers = [this] { write(); };
+  cluster_.check_servers = [this] {
+    catch_up();
+    check_servers();
+  };
+  cluster_.on_answer = std::bind_front(&StandbyRules::on_answer, this);
   chronicle.listen([this](const kit::EventView& event, const Object&) {
     catch_up();
     if (event->revision() > revision_) on_event(event);
@@ -60,15 +66,13 @@ StandbyRules::StandbyRules(Cluster& cluster, Chronicle& chronicle, Story& story)
 
 StandbyRules::~StandbyRules() {
   cluster_.on_containers = nullptr;
+  cluster_.check_servers = [] {};
+  cluster_.on_answer = nullptr;
 }
 
 // "orders-log" belongs to "orders".
 StandbyRules::Application& StandbyRules::application_of(std::string_view claim) {
   return applications_[std::string(claim.substr(0, claim.find('-')))];
-}
-
-Machine& StandbyRules::machine_named(std::string_view name) const {
-  return **std::ranges::find(cluster_.machines(), name, &Machine::name);
 }
 
 // ---- the store ----
@@ -96,11 +100,7 @@ void StandbyRules::on_event(const kit::EventView& event) {
   if (resource.find("volume") == resource.npos) return;
   const Object object = event.object().value();
   if (resource == "volumereverts") on_revert(object);
-  if (resource == "volumestandbys" && standbys::Standby(object).state.differed_time != 0)
-    story_.wrong("standbys", object.key().str() + " has differed from its source");
-  if (resource == "volumestandbys" &&
-      standbys::Standby(object).state.phase == standbys::Phase::kAhead)
-    story_.wrong("standbys", object.key().str() + " is Ahead, but no disk has gone back in time");
+  if (resource == "volumestandbys") on_standby(object);
   if (resource == "volumemoves") {
     const moves::Move move(object);
     if (move.phase == moves::kSucceeded && handled_.emplace(object.uid()).second) on_switch(move);
@@ -110,17 +110,32 @@ void StandbyRules::on_event(const kit::EventView& event) {
     const std::string node(object.label(storage::kHostname).value());
     Application& app = application_of(claim.substr(claim.find('/') + 1));
     app.nodes[std::string(object.name())] = event->type() == wire::EventType::Deleted ? "" : node;
-    if (app.valid == nullptr) app.valid = &machine_named(node);
+    if (app.valid == nullptr) app.valid = &cluster_.machine(node);
   }
+}
+
+void StandbyRules::on_standby(const Object& object) {
+  const standbys::Standby standby(object);
+  if (standby.state.differed_time != 0)
+    story_.wrong("standbys", object.key().str() + " has differed from its source");
+  if (standby.state.phase == standbys::Phase::kAhead)
+    story_.wrong("standbys", object.key().str() + " is Ahead, but no disk has gone back in time");
+  const std::string uid(object.uid());
+  if (!standby.is_alone) alone_.erase(uid);
+  if (standby.is_alone && alone_.insert(uid).second) story_.count("waivers by the store");
 }
 
 void StandbyRules::on_revert(const Object& object) {
   const snapshots::Revert revert(object);
+  if (revert.phase == snapshots::RevertPhase::kSucceeded)
+    note_revert(std::string(object.uid()), &succeeded_reverts_);
   if (revert.phase != snapshots::RevertPhase::kReverting || !handled_.emplace(object.uid()).second)
     return;
   const snapshots::Volume& first = revert.volumes.front();
-  application_of(first.claim).reverts_to =
-      rows_in(snapshot_folder(machine_named(revert.node), revert.snapshot_id) + first.name);
+  application_of(first.claim).reverts_to = {
+      .rows =
+          rows_in(snapshot_folder(cluster_.machine(revert.node), revert.snapshot_id) + first.name),
+      .revert = std::string(object.uid())};
 }
 
 void StandbyRules::on_switch(const moves::Move& move) {
@@ -128,7 +143,7 @@ void StandbyRules::on_switch(const moves::Move& move) {
   Application& app = application_of(claim);
   if (move.source != app.valid->name)
     story_.wrong("valid copy", claim + " is switched from the old files on " + move.source);
-  app.valid = &machine_named(move.target);
+  app.valid = &cluster_.machine(move.target);
   const std::set<std::string> found = rows_of_all(live_folder(*app.valid), app.nodes);
   const std::string what = fmt::format("{} is switched to {} on {}", claim, found, move.target);
   story_.log("standbys", what);
@@ -141,35 +156,99 @@ void StandbyRules::on_switch(const moves::Move& move) {
   } else if (rows != app.versions.back().rows) {
     story_.wrong("lost writes", what + " as planned, after " + app.versions.back().rows);
   }
-  app.versions.push_back({rows, ports_.clock.wall_seconds()});
+  app.versions.push_back({rows, app.valid->clock.wall_seconds()});
   app.reverts_to.reset();
   for (OldFiles& old : app.old_files) {
     if (old.machine == app.valid) old.power_offs = -1;
   }
+  check_servers();
 }
 
 void StandbyRules::check_failover(Application& app, const moves::Move& move,
                                   const std::string& rows) {
-  const Machine& source = machine_named(move.source);
-  app.old_files.push_back({&source, source.powered ? source.power_offs : -1, ""});
+  const Machine& source = cluster_.machine(move.source);
+  const bool had_lease = leased_.contains(move.standby) && !alone_.contains(move.standby);
+  app.old_files.push_back({&source, source.powered ? source.power_offs : -1, "",
+                           !move.failover->is_automatic && !had_lease});
+  if (had_lease && !move.failover->is_automatic) story_.count("people's failovers after a lease");
   const auto first_lost =
       std::ranges::find(app.versions.rbegin(), app.versions.rend(), rows, &Version::rows).base();
+  if (move.failover->is_automatic) {
+    if (app.reverts_to && app.reverts_to->rows != rows)
+      note_revert(app.reverts_to->revert, &lost_reverts_);
+    check_automatic_loss(move, {first_lost, app.versions.end()});
+  }
   if (first_lost == app.versions.end()) return;
   story_.count("failovers that lost writes");
   app.old_files.back().lost_rows = app.versions.back().rows;
   const int64_t announced = std::max(move.failover->not_before, move.copy.time);
-  if (first_lost->time < announced) {
+  if (first_lost->time < announced && cluster_.clock_jumps == 0) {
     story_.wrong("lost writes", fmt::format("{} is lost, but {} s older than announced",
                                             first_lost->rows, announced - first_lost->time));
   }
+}
+
+// ---- leases ----
+
+void StandbyRules::on_answer(const std::string& subject, const kubelet::PeerAnswer& answer) {
+  using Kind = kubelet::PairCall::Kind;
+  const auto call = kubelet::PairCall::of_text(subject);
+  if (!call || call->kind == Kind::kTicket) return;
+  if (!kubelet::PairReply::of_text(answer.reply).is_granted)
+    return story_.count(call->kind == Kind::kRenew ? "refused renewals" : "refused waivers");
+  if (call->kind == Kind::kWaive) {
+    if (leased_.erase(call->uid) > 0) story_.count("waivers by the standby");
+    return;
+  }
+  leased_.insert(call->uid);
+  story_.count("renewals");
+}
+
+// Old files serve nobody from the switch on, so it doesn't matter how soon the new Pods start.
+void StandbyRules::check_servers() {
+  for (const auto& machine : cluster_.machines()) {
+    for (const auto& [id, container] : machine->runtime->containers()) {
+      Application& app = application_of(container.name);
+      if (machine.get() == app.valid || !machine->serves(container)) continue;
+      if (const OldFiles* old = old_files_on(app, *machine); old != nullptr && old->may_serve)
+        continue;
+      story_.wrong("two copies", fmt::format("{} serves on {} after its switch to {}",
+                                             container.name, machine->name, app.valid->name));
+    }
+  }
+}
+
+void StandbyRules::check_automatic_loss(const moves::Move& move, std::span<const Version> lost) {
+  constexpr std::chrono::seconds kPromised{15};
+  std::vector<bus::Instant> acknowledged;
+  for (const Version& one : lost) {
+    if (one.acknowledged) acknowledged.push_back(*one.acknowledged);
+    if (!one.revert.empty()) note_revert(one.revert, &lost_reverts_);
+  }
+  if (acknowledged.empty()) return;
+  const std::chrono::duration<double> time = acknowledged.back() - acknowledged.front();
+  story_.count(time > kPromised * 2 / 3 ? "automatic losses over 10 s"
+                                        : "automatic losses up to 10 s");
+  if (time > kPromised) {
+    story_.wrong("lost writes", fmt::format("an automatic failover of {} loses {:.3f} s",
+                                            move.volumes.front().claim, time.count()));
+  }
+}
+
+// The success can be reported before the failover or after it.
+void StandbyRules::note_revert(const std::string& uid, std::set<std::string>* into) {
+  if (into->insert(uid).second && into == &lost_reverts_) story_.count("unfinished reverts lost");
+  if (succeeded_reverts_.contains(uid) && lost_reverts_.contains(uid))
+    story_.wrong("lost writes", "an automatic failover takes back a revert that has succeeded");
 }
 
 // ---- the files ----
 
 void StandbyRules::check_valid_copy(const std::string& name, Application& app) {
   std::set<std::string> found = rows_of_all(live_folder(*app.valid), app.nodes);
-  if (app.reverts_to && found.erase(*app.reverts_to) > 0 && found.empty()) {
-    app.versions.push_back({*std::exchange(app.reverts_to, {}), ports_.clock.wall_seconds()});
+  if (app.reverts_to && found.erase(app.reverts_to->rows) > 0 && found.empty()) {
+    app.reverts_to->time = app.valid->clock.wall_seconds();
+    app.versions.push_back(*std::exchange(app.reverts_to, {}));
     return story_.count("reverts");
   }
   if (found == std::set{app.versions.back().rows}) return;
@@ -179,43 +258,63 @@ void StandbyRules::check_valid_copy(const std::string& name, Application& app) {
 
 void StandbyRules::write() {
   catch_up();
+  check_servers();
   for (const auto& machine : cluster_.machines()) {
     for (; machine->pool.losses > 0; --machine->pool.losses) story_.count("unsynced changes lost");
     for (const auto& [id, container] : machine->runtime->containers()) {
       if (container.state == kubelet::ContainerState::kRunning &&
           !machine->pool.frozen.contains(id))
-        run_container(*machine, id, container.name);
+        run_container(*machine, container);
     }
   }
 }
 
+// Returns null unless a container may still run with them.
+StandbyRules::OldFiles* StandbyRules::old_files_on(Application& app, const Machine& machine) {
+  const auto old = std::ranges::find_if(app.old_files, [&](const OldFiles& one) {
+    return one.machine == &machine && one.power_offs == machine.power_offs;
+  });
+  return old == app.old_files.end() ? nullptr : &*old;
+}
+
 // A container has the name of one of its claims.
-void StandbyRules::run_container(Machine& machine, const std::string& id, const std::string& name) {
-  constexpr uint64_t kWritesBetweenPauses = 80, kLongestPauseSeconds = 30;
+void StandbyRules::run_container(Machine& machine, const kubelet::ContainerStatus& container) {
+  const std::string& name = container.name;
   Application& app = application_of(name);
-  const int64_t now = ports_.clock.wall_seconds();
-  const std::string rows = fmt::format("write {}", ++writes_);
+  const bool can_write = !machine.frozen && machine.pool.check_writable();
   if (const auto found = rows_of_all(live_folder(machine), app.nodes); found.size() != 1)
     story_.wrong("one instant", fmt::format("{} finds {} on {}", name, found, machine.name));
   if (&machine == app.valid) {
     check_valid_copy(name, app);
-    if (now < app.idle_until) return;
-    if (ports_.random.below(kWritesBetweenPauses) == 0)
-      app.idle_until = now + static_cast<int64_t>(ports_.random.below(kLongestPauseSeconds));
-    app.versions.push_back({rows, now});
-    story_.count("writes to volumes");
-  } else {
-    const auto old = std::ranges::find_if(app.old_files, [&](const OldFiles& one) {
-      return one.machine == &machine && one.power_offs == machine.power_offs;
-    });
-    if (old == app.old_files.end())
-      return story_.wrong("old files", name + " starts on " + machine.name + " after a switch");
-    old->lost_rows = rows;
-    machine.superseded.insert(id);
-    story_.count("writes to old files");
+    if (can_write) write_valid_copy(app, machine.serves(container));
+    return;
   }
+  OldFiles* old = old_files_on(app, machine);
+  if (old == nullptr)
+    return story_.wrong("old files", name + " starts on " + machine.name + " after a switch");
+  machine.superseded.insert(container.id);
+  if (!can_write) return;
+  old->lost_rows = commit(app, machine);
+  story_.count("writes to old files");
+}
+
+void StandbyRules::write_valid_copy(Application& app, bool is_acknowledged) {
+  constexpr uint64_t kWritesBetweenPauses = 80, kLongestPauseSeconds = 30;
+  const int64_t now = ports_.clock.wall_seconds();
+  if (now < app.idle_until) return;
+  if (ports_.random.below(kWritesBetweenPauses) == 0)
+    app.idle_until = now + static_cast<int64_t>(ports_.random.below(kLongestPauseSeconds));
+  app.versions.push_back({commit(app, *app.valid), app.valid->clock.wall_seconds()});
+  if (is_acknowledged) app.versions.back().acknowledged = ports_.clock.now();
+  story_.count(is_acknowledged ? "writes to volumes" : "writes behind a fence");
+}
+
+// Returns the new rows.
+std::string StandbyRules::commit(const Application& app, Machine& machine) {
+  const std::string rows = fmt::format("write {}", ++writes_);
   for (const auto& [volume, node] : app.nodes)
     machine.pool.commit(live_folder(machine) + volume, rows);
+  return rows;
 }
 
 // ---- the end ----
@@ -237,6 +336,12 @@ std::string StandbyRules::leftover_on(const Machine& machine) const {
   for (const auto& [id, container] : machine.runtime->containers()) {
     if (container.state == kubelet::ContainerState::kRunning && machine.superseded.contains(id))
       return "the old container " + container.name;
+    if (container.state == kubelet::ContainerState::kRunning && !machine.serves(container))
+      return "a closed fence around " + container.name;
+  }
+  for (const auto& [uid, end] : machine.fences.remembered) {
+    if (std::ranges::count(chronicle_.all("volumestandbys"), uid, &Object::uid) == 0)
+      return "the lease of a pair that has ended";
   }
   for (const std::string& name : names_in_folder(live_folder(machine))) {
     const Object volume =
@@ -260,7 +365,7 @@ std::string StandbyRules::untidy() const {
     const Object object = chronicle_.find({&standbys::kind(), "default", name});
     if (!object || standbys::Standby(object).state.phase != standbys::Phase::kCurrent)
       return name + " has no Current standby";
-    const Machine& target = machine_named(standbys::Standby(object).target);
+    const Machine& target = cluster_.machine(standbys::Standby(object).target);
     for (const auto& [volume, node] : app.nodes) {
       const std::string folder = kubelet::folder_of_rounds(target.directory, volume);
       const std::set<std::string> rounds = names_in_folder(folder);

@@ -22,6 +22,8 @@ namespace kubus::sim {
 namespace {
 
 constexpr const char* kCluster = "sim";
+constexpr std::chrono::seconds kLeaseOnMember{6};  // as in bus/host/candidate.h
+constexpr int64_t kMaxDriftPerMillion = 5000;
 
 // Creates a directory for the kubelets' files, in memory if possible.
 std::string make_directory() {
@@ -66,7 +68,7 @@ class SimProber : public lifecycle::Prober {
 }  // namespace
 
 Machine::Machine(bus::sim::World& world, const std::string& n)
-    : name(n), host(world.add_host("machine-" + n)) {}
+    : name(n), host(world.add_host("machine-" + n)), clock(world, host) {}
 
 Cluster::Cluster(uint64_t seed, ClusterSpec spec)
     : world(seed),
@@ -88,12 +90,12 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
   for (int i = 0; i < spec_.controllers; ++i) {
     std::string name = "controllers-" + std::to_string(i);
     add(name, [this, name](bus::Ports ports) {
+      controllers::Options options{.client = client_options("controllers"),
+                                   .identity = name,
+                                   .settings = {.prober = prober_.get()}};
+      if (machine_of(name) != nullptr) options.lease_ttl = kLeaseOnMember;
       return std::make_shared<kit::RenewedStandby<controllers::Controllers, controllers::Options>>(
-          ports,
-          controllers::Options{.client = client_options("controllers"),
-                               .identity = name,
-                               .settings = {.prober = prober_.get()}},
-          std::chrono::minutes(2));
+          ports, options, std::chrono::minutes(2));
     });
   }
   for (int i = 0; i < spec_.gateways; ++i) {
@@ -107,10 +109,35 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
     machine.directory = directory_ + "/" + machine.name;
     machine.address = ip::text_of(*ip::parse_address("198.18.0.0") + static_cast<unsigned>(i));
     equip(machine);
+    if (spec_.leases)
+      machine.clock.set_drift((static_cast<int64_t>(world.random().below(3)) - 1) *
+                              kMaxDriftPerMillion);
     add("kubelet-" + machine.name,
         [this, &machine](bus::Ports ports) { return make_kubelet(ports, machine); });
   }
   if (!spec_.routes.empty()) add_bridges();
+  if (spec_.shared_percent > 0 && std::cmp_less(world.random().below(100), spec_.shared_percent))
+    place_guests();
+}
+
+void Cluster::place_guests() {
+  for (int i = 0; i < std::min(spec_.members, spec_.nodes); ++i) {
+    std::vector<std::string>& guests = machines_[static_cast<size_t>(i)]->guests;
+    guests.push_back("store-" + std::to_string(i));
+    if (i < spec_.controllers) guests.push_back("controllers-" + std::to_string(i));
+  }
+}
+
+Machine& Cluster::machine(std::string_view name) const {
+  return **std::ranges::find(machines_, name, &Machine::name);
+}
+
+Machine* Cluster::machine_of(const std::string& process) const {
+  for (const auto& one : machines_) {
+    if (process == "kubelet-" + one->name || std::ranges::count(one->guests, process) > 0)
+      return one.get();
+  }
+  return nullptr;
 }
 
 void Cluster::add_bridges() {
@@ -127,6 +154,7 @@ void Cluster::add_bridges() {
 }
 
 Cluster::~Cluster() {
+  world.faults().lose = nullptr;
   processes_.clear();
   members_.reset();
   machines_.clear();
@@ -172,7 +200,16 @@ uint64_t Cluster::free_disk_bytes() const {
 }
 
 void Cluster::add(const std::string& name, Process::Make make) {
-  processes_.push_back(std::make_unique<Process>(world, name, std::move(make)));
+  auto on_its_machine = [this, name, make = std::move(make)](bus::Ports ports) {
+    Machine* home = machine_of(name);
+    if (home == nullptr) return make(ports);
+    if (!home->powered || home->frozen) return std::shared_ptr<void>();
+    rewire(*home);
+    std::shared_ptr<void> program = make(ports);
+    rewire(*home);  // a member has added a host
+    return program;
+  };
+  processes_.push_back(std::make_unique<Process>(world, name, std::move(on_its_machine)));
 }
 
 void Cluster::start() {
@@ -198,6 +235,8 @@ void Cluster::equip(Machine& machine) {
 
 void Cluster::power_off(Machine& machine) {
   process("kubelet-" + machine.name).kill();
+  for (const std::string& guest : machine.guests) process(guest).kill();
+  machine.fences = {};
   machine.runtime.reset();
   machine.network.reset();
   machine.powered = false;
@@ -208,13 +247,33 @@ void Cluster::power_off(Machine& machine) {
 }
 
 void Cluster::power_on(Machine& machine) {
-  machine.powered = true;
+  if (!std::exchange(machine.powered, true)) machine.clock.boot();
+  for (const std::string& guest : machine.guests) process(guest).start();
   process("kubelet-" + machine.name).start();
 }
 
 void Cluster::rewire(Machine& machine) {
   if (bus::sim::Host* host = process("kubelet-" + machine.name).host())
     host->cut(!machine.plugged || machine.isolations > 0);
+  for (const std::string& guest : machine.guests) {
+    if (bus::sim::Host* host = process(guest).host()) host->cut(!machine.plugged);
+    const MemberMachine* member = members_->find(guest);
+    if (member != nullptr && member->replica_host != nullptr)
+      member->replica_host->cut(!machine.plugged);
+  }
+}
+
+void Cluster::cut_link(const Link& link) {
+  cut_links_.insert(link);
+  world.faults().lose = [this](const std::string& from, const std::string& to, const std::string&) {
+    // A member's second host is "store-0-raft".
+    auto is_meant = [](const std::string& host, const std::string& name) {
+      return name == "*" || host.starts_with(name);
+    };
+    return std::ranges::any_of(cut_links_, [&](const Link& cut) {
+      return is_meant(from, cut.first) && is_meant(to, cut.second);
+    });
+  };
 }
 
 bus::sim::Host& Cluster::outside(const std::string& name) {
@@ -273,8 +332,11 @@ std::shared_ptr<void> Cluster::make_store(bus::Ports ports) {
   });
 }
 
-std::shared_ptr<void> Cluster::make_kubelet(bus::Ports ports, Machine& machine) {
-  rewire(machine);
+std::shared_ptr<void> Cluster::make_kubelet(bus::Ports own, Machine& machine) {
+  machine.clock.set_process(own.clock);
+  const bus::Ports ports{own.bus,     spec_.leases ? machine.clock : own.clock,
+                         own.random,  own.log,
+                         own.workers, own.kinds};
   kubelet::KubeletOptions options;
   options.client = client_options("kubelet:" + machine.name);
   options.node = {machine.name, machine.address, "v1", {}, "", "", ""};
@@ -292,6 +354,7 @@ std::shared_ptr<void> Cluster::make_kubelet(bus::Ports ports, Machine& machine) 
     options.subvolumes = make_subvolumes(*this, machine);
     options.fake_pool_bytes = int64_t(100) << 30;
   }
+  if (spec_.leases) options.leases = make_lease_edge(*this, machine, ports);
   if (on_kubelet) on_kubelet(machine, ports, &options);
   return std::make_shared<kubelet::Kubelet>(ports, *machine.runtime, *machine.network, options);
 }

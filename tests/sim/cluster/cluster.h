@@ -21,12 +21,14 @@
 #include "services/controllers/nodelifecycle/prober.h"
 #include "services/store/engine/memory.h"
 #include "services/store/journal/memory.h"
+#include "tests/sim/cluster/kernel.h"
 #include "tests/sim/cluster/pool.h"
 #include "tests/sim/cluster/process.h"
 
 namespace kubus::kubelet {
 class MoveFiles;
 struct KubeletOptions;
+struct PeerAnswer;
 }  // namespace kubus::kubelet
 
 namespace kubus::store {
@@ -53,8 +55,11 @@ struct ClusterSpec {
   int nodes = 3, schedulers = 1, controllers = 1, gateways = 1;
   int members = 0;  // of a replicated store; 0: a single one
   int cpus = 4;
-  bool volumes = false;           // whether the machines can move volumes
-  bool pools = false;             // whether they also have pools
+  bool volumes = false;  // whether the machines can move volumes
+  bool pools = false;    // whether they also have pools
+  bool leases = false;   // whether they hold leases, by clocks that drift
+  // The share of seeds in which "store-0" and "controllers-0" run on n1, and so on.
+  int shared_percent = 0;
   std::vector<RouteSpec> routes;  // without any there is no bridge
   // If a `most` below is greater than its value, the seed chooses one up to it.
   // The store compacts revisions that exceed both limits.
@@ -83,6 +88,9 @@ struct Machine {
   std::unique_ptr<kubelet::FakeNetwork> network;
   std::string directory, address;
   bool powered = true, plugged = true;
+  bool frozen = false;                      // its kubelet, containers and monotonic clock
+  std::multiset<const Machine*> unreached;  // the machines to which its packets are dropped
+  std::vector<std::string> guests;          // processes of the control plane
   // Rules of firewalls that drop probes, and everything between it and the control plane.
   int probe_filters = 0, isolations = 0;
   std::map<std::string, std::string> marks;      // of moves, on its disk
@@ -90,8 +98,18 @@ struct Machine {
   Pool pool;
   int power_offs = 0;
   std::set<std::string> superseded;  // containers that a failover has left running
+  MachineClock clock;                // only with ClusterSpec::leases
+  Fences fences;
 
-  bool works() const { return powered && plugged; }
+  bool works() const { return powered && plugged && !frozen; }
+  bool reaches(const Machine& other) const {
+    return works() && other.works() && !unreached.contains(&other);
+  }
+  // Returns whether clients can get acknowledgements from the container.
+  bool serves(const kubelet::ContainerStatus& container) const {
+    return container.state == kubelet::ContainerState::kRunning && !frozen &&
+           fences.is_open(container.sandbox_id, clock);
+  }
 };
 
 class Cluster {
@@ -106,12 +124,17 @@ class Cluster {
   void add(const std::string& name, Process::Make make);
   Process& process(const std::string& name);
   const std::vector<std::unique_ptr<Machine>>& machines() const { return machines_; }
-  // The machine loses power, which ends its kubelet and containers.
+  Machine& machine(std::string_view name) const;
+  // The machine loses power, which ends its kubelet, guests and containers.
   void power_off(Machine& machine);
   void power_on(Machine& machine);
   // Cuts its kubelet off from the bus or joins it again, after a change of `plugged` or
-  // `isolations`.
+  // `isolations`. Its guests follow `plugged`.
   void rewire(Machine& machine);
+  // Drops the messages from one process to another. "*" stands for all. Cuts of a link add up.
+  using Link = std::pair<std::string, std::string>;
+  void cut_link(const Link& link);
+  void repair_link(const Link& link) { cut_links_.erase(cut_links_.find(link)); }
 
   // The simulated process of an outside client: a user, an observer, "follower-0". It is never
   // killed.
@@ -135,8 +158,13 @@ class Cluster {
   secrets::KeyRing keys;                  // the content of the store's key file
   int clock_jumps = 0, wrong_clocks = 0;  // so far, corrections included; at present
   std::function<void()> on_containers;    // see make_slow_runtime()
+  // Is called whenever a container that runs may have begun to serve.
+  std::function<void()> check_servers = [] {};
   // Changes the options of each kubelet before it starts.
   std::function<void(Machine&, bus::Ports, kubelet::KubeletOptions*)> on_kubelet;
+  // For the subjects of MoveFiles::ask(). The first returns by how much a request is delayed.
+  std::function<bus::Duration(Machine& asker, const std::string& subject)> on_request;
+  std::function<void(const std::string& subject, const kubelet::PeerAnswer&)> on_answer;
   // Decides whether that fault of a pool or a stream happens now, about once in `one_in` calls.
   std::function<bool(const char* fault, uint64_t one_in)> on_chance;
   bool strikes(const char* fault, uint64_t one_in) const {
@@ -147,8 +175,10 @@ class Cluster {
   void choose_from_ranges();
   void add_stores();
   void add_bridges();
+  void place_guests();
+  Machine* machine_of(const std::string& process) const;  // null: it has a machine of its own
   std::shared_ptr<void> make_store(bus::Ports ports);
-  std::shared_ptr<void> make_kubelet(bus::Ports ports, Machine& machine);
+  std::shared_ptr<void> make_kubelet(bus::Ports own, Machine& machine);
   void equip(Machine& machine);
 
   ClusterSpec spec_;
@@ -158,6 +188,7 @@ class Cluster {
   std::shared_ptr<store::MemoryLog> log_ = std::make_shared<store::MemoryLog>();
   store::Store* store_ = nullptr;
   std::map<std::string, bus::sim::Host*> outside_;
+  std::multiset<Link> cut_links_;
   std::unique_ptr<Members> members_;
   std::unique_ptr<BridgeTargets> bridge_targets_;
   std::vector<std::unique_ptr<Machine>> machines_;

@@ -11,7 +11,7 @@ namespace {
 class SimSubvolumes : public kubelet::FakeSubvolumes {
  public:
   SimSubvolumes(Cluster& cluster, Pool& pool) : cluster_(cluster), pool_(pool) {
-    fails = [this] { return cluster_.strikes("errors of pools", 60); };
+    fails = [this] { return !pool_.check_writable() || cluster_.strikes("errors of pools", 60); };
   }
 
   Status create_snapshot(const std::string& subvolume, const std::string& path) override {
@@ -20,6 +20,7 @@ class SimSubvolumes : public kubelet::FakeSubvolumes {
     return status;
   }
   Status remove(const std::string& subvolume) override {
+    if (Status s = pool_.check_writable(); !s) return s;
     pool_.remove(subvolume);
     return {};
   }
@@ -52,6 +53,10 @@ class SimSubvolumes : public kubelet::FakeSubvolumes {
 
 std::string rows_in(const std::string& subvolume) {
   return read_or_empty(subvolume + kDataFile);
+}
+
+Status Pool::check_writable() const {
+  return health == Health::kWorks ? Status() : Error(Code::kInternal, "the disk has failed");
 }
 
 void Pool::commit(const std::string& subvolume, const std::string& rows) {

@@ -6,6 +6,8 @@
 #include <set>
 #include <string>
 
+#include "schemas/lib/base/result.h"
+
 namespace kubus::kubelet {
 class Subvolumes;
 }
@@ -20,6 +22,10 @@ std::string rows_in(const std::string& subvolume);
 
 class Pool {
  public:
+  // Writes fail unless it works. If it hangs, a probe waits for the repair.
+  enum class Health : uint8_t { kWorks, kFails, kHangs };
+  Status check_writable() const;
+
   // An application's commit. It is durable, but comparisons see it only after a sync.
   void commit(const std::string& subvolume, const std::string& rows);
   std::string synced_rows(const std::string& subvolume) const;
@@ -30,6 +36,8 @@ class Pool {
   void sync();
   void lose_power();
 
+  Health health = Health::kWorks;
+  uint64_t import_ms = 0;        // a bulk import adds up to this time to each stream of a round
   std::set<std::string> frozen;  // containers
   int losses = 0;                // of changes that weren't synced
 

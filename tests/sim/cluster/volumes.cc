@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <list>
 #include <optional>
 
 #include "services/common/host/os/files.h"
+#include "tests/sim/cluster/delays.h"
 
 namespace kubus::sim {
 namespace {
@@ -13,25 +13,6 @@ namespace {
 using kubelet::CopyPass;
 using kubelet::MoveFiles;
 using kubelet::PeerAnswer;
-
-// Calls functions after random delays, unless it is destroyed first. A function may destroy it.
-class Delays {
- public:
-  explicit Delays(bus::Ports ports) : ports_(ports) {}
-  void add(uint64_t max_ms, std::function<void()> f) {
-    auto at = timers_.emplace(timers_.end());
-    *at = ports_.clock.after(std::chrono::milliseconds(ports_.random.below(max_ms)),
-                             [this, at, f = std::move(f)] {
-                               std::unique_ptr<bus::Timer> running = std::move(*at);
-                               timers_.erase(at);
-                               f();
-                             });
-  }
-
- private:
-  bus::Ports ports_;
-  std::list<std::unique_ptr<bus::Timer>> timers_;
-};
 
 // The connection of one pass.
 struct CopyLink {
@@ -53,7 +34,8 @@ class LinkEnd {
   void poll(const std::function<bool()>& step, const MoveFiles::Done& done, int silent = 0) {
     delays.add(200, [=, this] {
       if (silent == 200) return done(Error(Code::kTimeout, "the other end no longer responds"));
-      if (!link->source.works() || !link->target.works()) return poll(step, done, silent + 1);
+      if (!link->source.reaches(link->target) || !link->target.reaches(link->source))
+        return poll(step, done, silent + 1);
       if (!step()) poll(step, done);
     });
   }
@@ -102,6 +84,7 @@ class SimSender : public MoveFiles::Sender {
     (void)write_in_place(to + pass.round + kDataFile, "a part");
     auto arrive = [=, this] {
       if (end_.link->closed || cluster_.strikes("broken streams", 15)) return done(link_closed());
+      if (Status s = end_.link->target.pool.check_writable(); !s) return done(s);
       if (!exists(from + pass.round) || !exists(from + pass.parent) || !exists(to + pass.parent))
         return done(Error(Code::kInternal, "a snapshot of the stream is missing"));
       const bool fits = rows_in(from + pass.parent) == rows_in(to + pass.parent);
@@ -112,11 +95,25 @@ class SimSender : public MoveFiles::Sender {
         done({});
       });
     };
-    end_.delays.add(kStepMs, [=, this] { end_.poll([arrive] { return arrive(), true; }, done); });
+    end_.delays.add(kStepMs + end_.link->source.pool.import_ms,
+                    [=, this] { end_.poll([arrive] { return arrive(), true; }, done); });
   }
 
   Cluster& cluster_;
   LinkEnd end_;
+};
+
+// The asker's end of MoveFiles::ask().
+struct Question {
+  void finish(const Result<PeerAnswer>& answer) {
+    if (done) std::exchange(done, nullptr)(answer);
+  }
+
+  std::string subject;
+  std::function<void(const Result<PeerAnswer>&)> done;
+  Machine& asker;
+  std::weak_ptr<MoveFiles> askers_files = asker.move_files;
+  bool has_connected = false;  // the kernel accepts a connection for a kubelet that hangs
 };
 
 class SimMoveFiles : public MoveFiles {
@@ -135,12 +132,12 @@ class SimMoveFiles : public MoveFiles {
 
   void ask(const Peer& peer, const std::string& subject,
            std::function<void(const Result<PeerAnswer>&)> done) override {
-    Machine* other = std::ranges::find(cluster_.machines(), peer.node, &Machine::name)->get();
-    delays_.add(100, [=, this] {
-      const Result<PeerAnswer> answer = answer_of(*other, subject);
-      // A late answer can be outdated.
-      const bool is_late = !answer || cluster_.strikes("late answers", 10);
-      delays_.add(is_late ? 2900 : 100, [done, answer] { done(answer); });
+    auto question = std::make_shared<Question>(subject, std::move(done), machine_);
+    delays_.add(100,
+                [this, question, &other = cluster_.machine(peer.node)] { dial(other, question); });
+    delays_.add_exactly(std::chrono::milliseconds(2000 + ports_.random.below(1000)), [question] {
+      question->finish(
+          Error(question->has_connected ? Code::kUnavailable : Code::kTimeout, "it is silent"));
     });
   }
 
@@ -152,7 +149,7 @@ class SimMoveFiles : public MoveFiles {
 
   Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)>,
             Done done) override {
-    Machine& target = **std::ranges::find(cluster_.machines(), to.node, &Machine::name);
+    Machine& target = cluster_.machine(to.node);
     auto link = std::make_shared<CopyLink>(CopyLink{machine_, target, pass.directory});
     auto await_answer = [link, done] {
       if (!link->answer && !link->closed) return false;
@@ -175,6 +172,8 @@ class SimMoveFiles : public MoveFiles {
     });
   }
   void discard(const std::string& volume, Done done) override {
+    if (Status s = machine_.pool.check_writable(); !s)
+      return delays_.add(kDiskMs, [=] { done(s); });
     on_disk(std::move(done), [at = path(volume)] { std::filesystem::remove_all(at); });
   }
 
@@ -182,11 +181,29 @@ class SimMoveFiles : public MoveFiles {
   static constexpr uint64_t kDiskMs = 300;
 
   std::string path(const std::string& volume) const { return volume_path(machine_, volume); }
-  Result<PeerAnswer> answer_of(const Machine& other, const std::string& subject) const {
-    if (!machine_.works() || !other.works()) return Error(Code::kTimeout, "it is silent");
-    const auto files = other.move_files.lock();
-    if (!files || !files->on_question) return link_closed().error();
-    return files->on_question(subject);
+  void dial(const Machine& other, const std::shared_ptr<Question>& question) {
+    if (!machine_.reaches(other)) return;
+    question->has_connected = other.reaches(machine_);
+    const auto files = std::static_pointer_cast<SimMoveFiles>(other.move_files.lock());
+    if (!files || !files->on_question) {
+      if (question->has_connected) question->finish(link_closed().error());
+      return;
+    }
+    bus::Duration delay =
+        cluster_.on_request ? cluster_.on_request(machine_, question->subject) : bus::Duration();
+    if (cluster_.strikes("late requests", 20))
+      delay += std::chrono::milliseconds(ports_.random.below(15'000));
+    files->delays_.add_exactly(delay, [peer = files.get(), question] { peer->answer(question); });
+  }
+  void answer(const std::shared_ptr<Question>& question) {
+    const PeerAnswer answer = on_question(question->subject);
+    if (cluster_.on_answer) cluster_.on_answer(question->subject, answer);
+    const auto files = std::static_pointer_cast<SimMoveFiles>(question->askers_files.lock());
+    if (!files || !machine_.reaches(question->asker) || cluster_.strikes("lost answers", 20))
+      return;
+    // A late answer can be outdated.
+    files->delays_.add(cluster_.strikes("late answers", 10) ? 2900 : 100,
+                       [question, answer] { question->finish(answer); });
   }
   void admit(const kubelet::CopyRequest& request, const std::shared_ptr<CopyLink>& link) {
     delays_.add(10, [this, request, sender = std::make_shared<SimSender>(cluster_, ports_, link)] {

@@ -19,6 +19,8 @@ inline std::string volume_path(const Machine& machine, const std::string& direct
 // Returns the port for one run of the machine's kubelet, in place of rsync. A pass takes up to two
 // seconds, and needs the cables of both machines. Only a complete last pass leaves a usable file.
 // The streams of rounds can also break, and answers can be lost: see Cluster::strikes().
+// A question can arrive after later ones and after its asker has given up or died, but only at the
+// kubelet that ran when it was sent.
 std::shared_ptr<kubelet::MoveFiles> make_move_files(Cluster& cluster, Machine& machine,
                                                     bus::Ports ports);
 

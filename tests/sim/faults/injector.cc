@@ -16,10 +16,6 @@ bool is_meant(const std::string& name, const std::string& which) {
 
 }  // namespace
 
-Injector::~Injector() {
-  cluster_.world.faults().lose = nullptr;
-}
-
 void Injector::begin(const std::vector<Step>& steps) {
   auto& faults = cluster_.world.faults();
   for (const Step& step : steps) {

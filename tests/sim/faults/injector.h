@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -20,7 +19,6 @@ struct MemberMachine;
 class Injector {
  public:
   Injector(Cluster& cluster, Story& story) : cluster_(cluster), story_(story) {}
-  ~Injector();
 
   void begin(const std::vector<Step>& steps);
   // Ends all faults and injects no more.
@@ -69,7 +67,6 @@ class Injector {
   std::map<size_t, std::unique_ptr<bus::Timer>> timers_;  // the next fault of each step
   std::map<size_t, std::pair<std::unique_ptr<bus::Timer>, std::function<void()>>> repairs_;
   size_t next_ = 0;
-  std::multiset<std::pair<std::string, std::string>> cut_links_;  // from, to
   bool replacing_ = false;
 };
 

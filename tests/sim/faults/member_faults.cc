@@ -18,7 +18,7 @@ void Injector::partition(const Step& step) {
   MemberMachine* apart = pick_member();
   if (apart == nullptr) return;
   bool one_sided = ports().random.below(3) == 0;
-  std::vector<std::pair<std::string, std::string>> links;
+  std::vector<Cluster::Link> links;
   for (const MemberMachine& other : cluster_.members()->machines()) {
     if (&other == apart) continue;
     for (auto link : {std::pair(apart->name, other.name), std::pair(other.name, apart->name)}) {
@@ -26,14 +26,9 @@ void Injector::partition(const Step& step) {
     }
   }
   count(step, apart->name + (one_sided ? ", in part" : ""));
-  cut_links_.insert(links.begin(), links.end());
-  cluster_.world.faults().lose = [this](const std::string& from, const std::string& to,
-                                        const std::string&) {
-    constexpr size_t kName = std::string_view("store-0").size();
-    return !cut_links_.empty() && cut_links_.contains({from.substr(0, kName), to.substr(0, kName)});
-  };
+  for (const Cluster::Link& link : links) cluster_.cut_link(link);
   repair_later(step, [this, links] {
-    for (const auto& link : links) cut_links_.erase(cut_links_.find(link));
+    for (const Cluster::Link& link : links) cluster_.repair_link(link);
   });
 }
 

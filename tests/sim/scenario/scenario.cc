@@ -32,6 +32,9 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"cronjob", {P::kSetup, {"deadline"}, {}}},
       {"databases", {P::kSetup, {"every"}, {}}},
       {"standbys", {P::kSetup, {"every"}, {}}},
+      {"leases", {P::kSetup, {"every"}, {}}},
+      {"episode", {P::kSetup, {"every"}, {"one-in"}}},
+      {"outages", {P::kWorkload, {"every"}, {}}},
       {"switches", {P::kWorkload, {"every"}, {}}},
       {"moves", {P::kWorkload, {"every"}, {}}},
       {"jobs", {P::kWorkload, {"every"}, {"completions", "parallelism"}}},
@@ -193,6 +196,7 @@ Status read_cluster(const Step& step, ClusterSpec* out) {
                                                           {"gateways", &out->gateways},
                                                           {"cpus", &out->cpus},
                                                           {"members", &out->members},
+                                                          {"shared-percent", &out->shared_percent},
                                                           {"disk-mib", &out->disk_mib},
                                                           {"keep-days", &out->keep_days},
                                                           {"keep-kib", &out->keep_kib}};
@@ -256,10 +260,14 @@ Status take(Step step, Scenario* out) {
   if (Status s = check_step(step, found->second); !s) return s;
   if (step.word == "machines" && out->cluster.members < 2)
     return at(step.line, "machines needs a cluster with several members");
-  out->cluster.pools |= step.word == "standbys";
+  out->cluster.leases |= step.word == "leases";
+  out->cluster.pools |= step.word == "standbys" || out->cluster.leases;
   out->cluster.volumes |= step.word == "databases" || out->cluster.pools;
   if (step.word == "switches" && (!out->cluster.pools || out->cluster.nodes < 2))
     return at(step.line, "switches needs standbys and several nodes");
+  if ((step.word == "episode" || step.word == "outages") &&
+      (!out->cluster.leases || out->cluster.nodes < 2 || out->cluster.members < 3))
+    return at(step.line, step.word + " needs leases, several nodes and three members");
   if (step.word == "moves" && (!out->cluster.volumes || out->cluster.nodes < 2))
     return at(step.line, "moves needs databases and several nodes");
   auto is_subscribed = [&](const RouteSpec& r) {

@@ -64,7 +64,8 @@ class Databases : public User {
     for (const std::string& claim : claims) {
       json::object meta{{"name", claim}};
       if (has_standby && claim == claims.front())
-        meta["annotations"].emplace_object()[standbys::kWanted] = "true";
+        meta["annotations"].emplace_object()[standbys::kWanted] =
+            stage_.cluster.spec().leases ? standbys::kAutomatic : "true";
       create("", "persistentvolumeclaims", "default", {{"metadata", meta}, {"spec", spec}}, check);
     }
     mount_claims(workload.at("spec").at("template"), claims);

@@ -15,5 +15,11 @@ std::unique_ptr<User> make_databases_with_standbys(Stage& stage, const Step& ste
 // A user that switches them, fails over and reverts them, while pools and streams fail. In the end,
 // each claim must have a Current standby.
 std::unique_ptr<User> make_switcher(Stage& stage, const Step& step);
+// The same user for claims with leases, who mostly causes faults around their sources and standbys.
+// In the end, each claim must also be Armed.
+std::unique_ptr<User> make_saboteur(Stage& stage, const Step& step);
+// A user that delays all other faults until the claims are Armed. In some seeds it then causes one
+// fault, and checks how long each application doesn't serve.
+std::unique_ptr<User> make_episode(Stage& stage, const Step& step);
 
 }  // namespace kubus::sim

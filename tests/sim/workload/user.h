@@ -37,6 +37,8 @@ class User {
   // Starts no new actions; pending ones finish.
   virtual void stop() { timer_.reset(), stopped_ = true; }
   bool idle() const { return under_way_ == 0 && owed_ == 0; }
+  // Of a setup step: workloads and faults don't begin while it returns true.
+  virtual bool delays_faults() const { return false; }
   // Called when the cluster is idle.
   virtual void check_end() {}
 

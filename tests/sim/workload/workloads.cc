@@ -290,7 +290,9 @@ class Registrar : public User {
 std::unique_ptr<User> make_setup(Stage& stage, const Step& step) {
   if (step.word == "replace-early") return std::make_unique<EarlyReplacer>(stage, step);
   if (step.word == "databases") return make_databases(stage, step);
-  if (step.word == "standbys") return make_databases_with_standbys(stage, step);
+  if (step.word == "standbys" || step.word == "leases")
+    return make_databases_with_standbys(stage, step);
+  if (step.word == "episode") return make_episode(stage, step);
   if (step.word == "cronjob") return make_cron_job_user(stage, step);
   return std::make_unique<Deployer>(stage, step);
 }
@@ -312,6 +314,7 @@ std::vector<std::unique_ptr<User>> make_users(Stage& stage, const Step& step) {
   if (step.word == "machines") out.push_back(make_machine_administrator(stage, step));
   if (step.word == "moves") out.push_back(make_mover(stage, step));
   if (step.word == "switches") out.push_back(make_switcher(stage, step));
+  if (step.word == "outages") out.push_back(make_saboteur(stage, step));
   if (step.word == "rekey") out.push_back(make_locksmith(stage, step));
   if (step.word == "backup") out.push_back(make_saver(stage, step));
   if (step.word == "webhook" || step.word == "policy" || step.word == "definition")
