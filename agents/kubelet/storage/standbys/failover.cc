@@ -94,7 +94,7 @@ void StandbyReplica::read_failover() {
 
 void StandbyReplica::promote(const Object& move) {
   // No lease is renewed during a failover, so a person's begins again until the fence has closed.
-  if (lease_.state(edges_.ports.clock.now()) == standbys::Lease::kHeld) {
+  if (!record_.key_digest.empty() && lease_.may_be_held(edges_.ports.clock.now())) {
     fails_over_ = false;
     return;
   }

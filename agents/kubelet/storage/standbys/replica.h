@@ -57,7 +57,7 @@ class StandbyReplica {
   StandbyRecord record_;  // as on the disk, but rounds without changes advance `copy_time`
   Object standby_;
   bool has_followed_ = false;
-  LeaseGrant lease_{edges_.ports.random.uuid()};
+  LeaseGrant lease_{edges_.ports.random.uuid(), edges_.ports.clock.now()};
   bool saves_ = false, fails_over_ = false, compares_ = false, ends_ = false;
   bool is_damaged_ = record_.is_damaged;  // it is no parent, and only force promotes it
   std::string error_;

@@ -131,7 +131,7 @@ bus::Instant at_second(int second) {
 }
 
 TEST(GrantOfALease, EndsAfterTheSourcesFenceAndIsNeverShortened) {
-  LeaseGrant grant("first");
+  LeaseGrant grant("first", at_second(0));
   EXPECT_EQ(grant.state(at_second(100)), standbys::Lease::kNone);
   ASSERT_TRUE(grant.renew(renewal_of(grant, 14), "r1", at_second(100)));
   ASSERT_TRUE(grant.renew(renewal_of(grant, 7), "r1", at_second(101)));
@@ -140,20 +140,28 @@ TEST(GrantOfALease, EndsAfterTheSourcesFenceAndIsNeverShortened) {
 }
 
 TEST(GrantOfALease, RefusesAnotherRoundAndALongerLoss) {
-  LeaseGrant grant("first");
+  LeaseGrant grant("first", at_second(0));
   EXPECT_FALSE(grant.renew(renewal_of(grant, 14), "r0", at_second(100)));
   EXPECT_FALSE(grant.renew(renewal_of(grant, 16), "r1", at_second(100)));
   EXPECT_EQ(grant.state(at_second(200)), standbys::Lease::kNone);
 }
 
 TEST(GrantOfALease, RefusesARenewalThatAWaiverHasOvertaken) {
-  LeaseGrant grant("first");
+  LeaseGrant grant("first", at_second(0));
   const PairCall late = renewal_of(grant, 14);
   ASSERT_TRUE(grant.renew(late, "r1", at_second(100)));
   grant.waive("second");
   EXPECT_FALSE(grant.renew(late, "r1", at_second(110)));
   EXPECT_EQ(grant.state(at_second(200)), standbys::Lease::kNone);
   EXPECT_TRUE(grant.renew(renewal_of(grant, 14), "r1", at_second(200)));
+}
+
+TEST(GrantOfALease, MayBeHeldAfterARestartUntilItsLongestTimeOrAWaiver) {
+  LeaseGrant grant("first", at_second(100));
+  EXPECT_TRUE(grant.may_be_held(at_second(116)));
+  EXPECT_FALSE(grant.may_be_held(at_second(117)));
+  grant.waive("second");
+  EXPECT_FALSE(grant.may_be_held(at_second(101)));
 }
 
 TEST(CallOfAPair, IsNoOtherSubjectAndNoOtherReplyGrantsIt) {

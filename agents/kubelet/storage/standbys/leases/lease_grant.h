@@ -16,13 +16,19 @@ class LeaseGrant {
 
   // A renewal must quote the nonce, and each waiver changes it. So a renewal that arrives after a
   // later waiver can't make an unfenced source look fenced.
-  explicit LeaseGrant(std::string nonce) : nonce_(std::move(nonce)) {}
+  LeaseGrant(std::string nonce, bus::Instant now)
+      : nonce_(std::move(nonce)),
+        unknown_until_(now + (std::chrono::seconds(standbys::kLeaseSeconds) + kMargin)) {}
 
   const std::string& nonce() const { return nonce_; }
   const std::string& restore() const { return restore_; }
   standbys::Lease state(bus::Instant now) const {
     if (!end_) return standbys::Lease::kNone;
     return now < *end_ ? standbys::Lease::kHeld : standbys::Lease::kEnded;
+  }
+  // Also counts a lease that an earlier kubelet may have granted.
+  bool may_be_held(bus::Instant now) const {
+    return now < unknown_until_ || state(now) == standbys::Lease::kHeld;
   }
 
   // `copy`: the round that a failover would promote.
@@ -37,11 +43,13 @@ class LeaseGrant {
 
   void waive(std::string next_nonce) {
     end_.reset();
+    unknown_until_ = {};
     nonce_ = std::move(next_nonce);
   }
 
  private:
   std::string nonce_, restore_;
+  bus::Instant unknown_until_;
   std::optional<bus::Instant> end_;
 };
 
