@@ -589,10 +589,16 @@ TEST_F(ComposeTest, AStandbyImpliesTheClassOfSnapshots) {
   EXPECT_THAT(objects("x-kubus-standby: true"), HasSubstr(R"("kubus.io/standby":"true")"));
   EXPECT_THAT(objects("x-kubus-standby: true"), HasSubstr(R"("storageClassName":"snapshots")"));
   EXPECT_EQ(objects("x-kubus-standby: false"), objects(""));
-  for (const std::string bad : {"n2", "true, x-kubus-class: local"}) {
+  const std::string automatic = objects("x-kubus-standby: automatic");
+  EXPECT_THAT(automatic, HasSubstr(R"("kubus.io/standby":"automatic")"));
+  EXPECT_THAT(automatic, HasSubstr(R"("storageClassName":"snapshots")"));
+  for (const std::string bad :
+       {"n2", "true, x-kubus-class: local", "automatic, x-kubus-class: local"}) {
     objects("x-kubus-standby: " + bad);
     EXPECT_EQ(errors().size(), 1U) << bad;
   }
+  objects("x-kubus-standby: auto");
+  EXPECT_THAT(errors(), Contains(HasSubstr("expected true, false or automatic")));
 }
 
 TEST_F(ComposeTest, AMisspelledKeyOfAVolumeNamesWhatIsMissing) {

@@ -325,10 +325,21 @@ void add_files(const Project& project, const FileKind& kind, Report* report, jso
   }
 }
 
+// Returns the value of the claim's annotation; "" if the volume gets no standby.
+std::string_view wanted_standby(const Node* field, Report* report) {
+  if (field == nullptr) return "";
+  if (field->text == standbys::kAutomatic) return standbys::kAutomatic;
+  Report ignored;
+  const std::optional<bool> is_wanted = bool_of(*field, &ignored);
+  if (!is_wanted) report->error(*field, "expected true, false or automatic");
+  return is_wanted.value_or(false) ? "true" : "";
+}
+
 json::object named_claim(const std::string& name, const Node& definition, Report* report) {
   std::string_view class_name = definition.text_of("x-kubus-class");
   const Node* standby = definition.find("x-kubus-standby");
-  const bool has_standby = standby != nullptr && bool_of(*standby, report).value_or(false);
+  const std::string_view wanted = wanted_standby(standby, report);
+  const bool has_standby = !wanted.empty();
   if (has_standby && class_name == "local")
     report->error(*standby, "x-kubus-standby needs the class snapshots; remove x-kubus-class");
   if (has_standby && class_name.empty()) class_name = storage::kSnapshotClass;
@@ -341,7 +352,7 @@ json::object named_claim(const std::string& name, const Node& definition, Report
   json::object out = claim_manifest(name, size);
   if (!class_name.empty()) make_object(out, "spec")["storageClassName"] = class_name;
   if (has_standby)
-    make_object(make_object(out, "metadata"), "annotations")[standbys::kWanted] = "true";
+    make_object(make_object(out, "metadata"), "annotations")[standbys::kWanted] = wanted;
   return out;
 }
 
