@@ -5,7 +5,7 @@ find_library(KUBUS_NFTABLES_LIBRARY nftables REQUIRED)
 component(proxy_rules SRCS free_ports.cc rules.cc ranges.cc proxy.cc rule_writer.cc steering.cc conntrack/resets.cc conntrack/stale.cc nft/elements.cc nft/table.cc
   iptables/chains.cc iptables/frame.cc ipvs/servers.cc refused/refusals.cc refused/report.cc
   TESTS iptables/chains_test.cc proxy_test.cc steering_test.cc
-  DEPS kubus_balancing kubus_bus kubus_bus_kit kubus_codec kubus_interface kubus_node kubus_object kubus_pods kubus_schema_api kubus_sockets fmt::fmt
+  DEPS kubus_balancing kubus_bus kubus_bus_kit kubus_codec kubus_interface kubus_node kubus_node_settings kubus_object kubus_pods kubus_schema_api kubus_sockets fmt::fmt
   TEST_DEPS kubus_bus_kit_testing)
 pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0 libnl-genl-3.0)
 component(proxy_policy

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "services/common/kinds/nodes/shutdown.h"
+
 namespace kubus::proxy {
 namespace {
 
@@ -33,7 +35,7 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
           {.what = "the rules of Services",
            .commands = [this](bool whole) { return next_commands(whole); },
            .written = [this](bool whole) { on_written(whole); },
-           .keep = options_.keep ? [this] { keep(); } : std::function<void()>(),
+           .keep = options_.keep ? [this] { return keep(); } : std::function<size_t()>(),
            .restore = options_.restore,
            .suspects = {.all = [this] { return all_services(); },
                         .trial =
@@ -72,6 +74,8 @@ void Proxy::on_silence(const agents::Silence& silence) {
 // Without the Node object, Services are served without regard to zones.
 void Proxy::on_node(const kit::Informer::Change& change) {
   if (!change.before && !change.now) return;  // a notice
+  const bool is_stopping = nodes::shutdown_of(change.now) == nodes::Shutdown::kStoppingPods;
+  if (std::exchange(is_stopping_, is_stopping) && !is_stopping) writer_.request_copy();
   free_ports_.set_addresses(balancing::addresses_of(change.now));
   std::string zone(change.now ? change.now.label("topology.kubernetes.io/zone").value_or("") : "");
   if (zone == here_.zone) return;
@@ -146,13 +150,18 @@ std::string Proxy::commands_for(const std::function<bool(const std::string&)>& i
 }
 
 // With the endpoints on dead machines, which may be alive at the next start.
-void Proxy::keep() const {
+size_t Proxy::keep() const {
+  // Services avoid this machine's Pods only until it returns.
+  if (is_stopping_) return 0;
   auto is_accepted = [this](const std::string& service) { return !writer_.is_refused(service); };
-  options_.keep(avoided_.empty() ? rules_.text() : commands_for(is_accepted, {}));
-  if (!options_.keep_frontends) return;
+  std::string text = avoided_.empty() ? rules_.text() : commands_for(is_accepted, {});
+  const size_t bytes = text.size();
+  options_.keep(std::move(text));
+  if (!options_.keep_frontends) return bytes;
   FrontendsByService accepted = frontends_;
   std::erase_if(accepted, [&](const auto& one) { return !is_accepted(one.first); });
   options_.keep_frontends(std::move(accepted));
+  return bytes;
 }
 
 void Proxy::update_health(const std::string& service, const HealthCheck& now) {

@@ -314,6 +314,38 @@ TEST_F(ProxyTest, TheKeptRulesReturnIfTheServicesAreUnknown) {
   EXPECT_EQ(restores, 1);
 }
 
+TEST_F(ProxyTest, TheCopyForABootFollowsWithinASecond) {
+  service("web", kPlain);
+  start();
+  for (const char* address : {"10.0.0.1", "10.0.0.2", "10.0.0.3"}) {
+    slice("web", {address});
+    c.world.run_for(std::chrono::milliseconds(300));
+    EXPECT_NE(kept_rules.find(address), std::string::npos) << address;
+  }
+}
+
+TEST_F(ProxyTest, TheCopyKeepsThePodsThatAShutdownTakesOutOfServices) {
+  auto set_step = [&](const std::string& reason) {
+    c.put("nodes", "",
+          R"({"metadata":{"name":"n1"},"status":{"conditions":[)"
+          R"({"type":"Ready","status":"True","reason":")" +
+              reason +
+              R"("},)"
+              R"({"type":"MachineShuttingDown","status":"True","reason":")" +
+              reason + R"("}]}})");
+    c.world.run_for(seconds(1));
+  };
+  service("web", kPlain);
+  slice("web", {"10.0.0.1", "10.0.1.2@n2"});
+  start();
+  set_step("StoppingPods");
+  slice("web", {"!10.0.0.1", "10.0.1.2@n2"});
+  c.world.run_for(seconds(20));
+  EXPECT_NE(kept_rules.find("10.0.0.1 "), std::string::npos);
+  set_step("NoShutdown");
+  EXPECT_EQ(kept_rules.find("10.0.0.1 "), std::string::npos);
+}
+
 TEST_F(ProxyTest, AClientMovesOnlyWhenItsEndpointIsRemoved) {
   service(
       "web",

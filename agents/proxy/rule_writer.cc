@@ -13,7 +13,13 @@ constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(100);
 constexpr bus::Duration kMaxRetry = std::chrono::seconds(30);
 // The minimum time between two restores, for a program that removes the rules again and again.
 constexpr bus::Duration kRestorePause = std::chrono::seconds(1);
-constexpr bus::Duration kKeepAfter = std::chrono::seconds(10);
+
+// A power cut loses the changes of this pause, but each copy is written and synced entirely.
+bus::Duration pause_after_copy(size_t bytes) {
+  constexpr size_t kBytesPerMillisecond = 200, kMinMilliseconds = 250, kMaxMilliseconds = 10'000;
+  return std::chrono::milliseconds(
+      std::clamp(bytes / kBytesPerMillisecond, kMinMilliseconds, kMaxMilliseconds));
+}
 
 }  // namespace
 
@@ -51,10 +57,20 @@ void RuleWriter::on_turn() {
   ++stats_.transactions;
   dataplane_.apply(std::move(commands),
                    [this, whole](const Status& status) { on_applied(status, whole); });
-  if (!options_.keep || keep_timer_) return;
-  keep_timer_ = ports_.clock.after(kKeepAfter, [this] {
+}
+
+void RuleWriter::request_copy() {
+  needs_copy_ = bool(options_.keep);
+  keep_if_due();
+}
+
+// A boot must not find rules that the kernel refuses, so this waits for a transaction's success.
+void RuleWriter::keep_if_due() {
+  if (!needs_copy_ || keep_timer_ || busy_ || !known_) return;
+  needs_copy_ = false;
+  keep_timer_ = ports_.clock.after(pause_after_copy(options_.keep()), [this] {
     keep_timer_.reset();
-    if (failures_ == 0) options_.keep();  // else a boot would find rules that the kernel refuses
+    keep_if_due();
   });
 }
 
@@ -72,6 +88,7 @@ void RuleWriter::on_applied(const Status& status, bool whole) {
     return;
   }
   if (options_.written) options_.written(whole);
+  request_copy();
   if (std::exchange(again_, false)) arm();
 }
 

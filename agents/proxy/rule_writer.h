@@ -20,8 +20,9 @@ struct RuleWriterOptions {
   std::function<std::string(bool whole)> commands;
   // Called after each transaction. May be empty.
   std::function<void(bool whole)> written;
-  // Called some seconds after the rules changed, to keep a copy. May be empty.
-  std::function<void()> keep;
+  // Called to keep a copy of rules that the kernel has accepted. Returns its size, which decides on
+  // the pause until the next call. May be empty.
+  std::function<size_t()> keep;
   // Called to write that copy if the rules are lost while there are no commands, as after a start
   // without a bus. May be empty.
   std::function<void()> restore = {};
@@ -44,6 +45,9 @@ class RuleWriter {
   // Writes all rules again. The dataplane's reports lead here.
   void on_foreign_change();
 
+  // Calls `keep` as soon as that is allowed. Each transaction does so.
+  void request_copy();
+
   // Whether the kernel refuses the rules of that object.
   bool is_refused(const std::string& key) const { return refusals_.contains(key); }
   // Call it after an object has changed or was deleted: a refused one is tried again.
@@ -56,13 +60,14 @@ class RuleWriter {
  private:
   void on_turn();
   void on_applied(const Status& status, bool whole);
+  void keep_if_due();
 
   bus::Ports ports_;
   Dataplane& dataplane_;
   RuleWriterOptions options_;
   std::unique_ptr<bus::Timer> timer_, keep_timer_;
   bus::Instant due_;  // of `timer_`
-  bool busy_ = false, again_ = false, known_ = false, lost_ = false;
+  bool busy_ = false, again_ = false, known_ = false, lost_ = false, needs_copy_ = false;
   int failures_ = 0;          // in a row
   bus::Instant restored_at_;  // after the last foreign change
   RuleWriterStats stats_;
