@@ -388,6 +388,8 @@ void Kubelet::start_standbys(stream::StreamHost* streams) {
     std::vector<standbys::Report> reports = standbys_->reports();
     for (standbys::Report& one : reports) {
       one.obstacle = standby_images_->obstacle(one.uid);
+      if (pool_watch_ && pool_watch_->lacks_room_for_metadata())
+        one.obstacle = "the standby's pool has no space left for btrfs' metadata; let it grow";
       if (snapshots_->shortage() == PoolShortage::kFull)
         one.obstacle = "the standby's pool is nearly full, so writes may fail after a failover";
     }

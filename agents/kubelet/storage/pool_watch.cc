@@ -65,10 +65,19 @@ void PoolWatch::check() {
   std::set<std::string> volumes;
   for (const auto& [name, one] : measured_) volumes.insert(name);
   auto report = std::make_shared<PoolReport>();
+  auto chunks = std::make_shared<btrfs::Chunks>();
   ports_.workers.run(
       bus::hanging_lane("state of the pool"),
-      [report, volumes, state_dir = state_dir_] { *report = maintain_pool(state_dir, volumes); },
-      lifetime_.bind([this, report] { on_report(*report); }));
+      [report, chunks, volumes, state_dir = state_dir_] {
+        *report = maintain_pool(state_dir, volumes);
+        if (report->bytes == 0) return;
+        if (const auto found = btrfs::chunks_of(agents::pool_mount_point(state_dir)))
+          *chunks = *found;
+      },
+      lifetime_.bind([this, report, chunks] {
+        chunks_ = *chunks;
+        on_report(*report);
+      }));
 }
 
 void PoolWatch::on_report(PoolReport report) {

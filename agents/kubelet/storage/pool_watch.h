@@ -26,6 +26,7 @@ class PoolWatch {
     IsConfined is_confined;
   };
   PoolWatch(bus::Ports ports, Edges edges, std::string state_dir);
+  bool lacks_room_for_metadata() const { return kubelet::lacks_room_for_metadata(chunks_); }
 
  private:
   struct Measured {
@@ -56,7 +57,7 @@ class PoolWatch {
   bool usable_ = false, measuring_ = false, compacting_ = false;
   bus::Instant await_survey_until_ = ports_.clock.now() + std::chrono::seconds(10);
   bus::Instant compact_at_;
-  btrfs::Chunks compacted_in_vain_;
+  btrfs::Chunks chunks_, compacted_in_vain_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

@@ -294,10 +294,12 @@ Result<Chunks> chunks_of(const std::string& pool) {
   device.devid = 1;
   if (!control(pool, BTRFS_IOC_DEV_INFO, &device)) return errno_error("cannot measure " + pool);
   return Chunks{
-      static_cast<int64_t>(device.total_bytes), static_cast<int64_t>(device.bytes_used),
+      static_cast<int64_t>(device.total_bytes),
+      static_cast<int64_t>(device.bytes_used),
       allocation_figure(pool, "data/total_bytes") - allocation_figure(pool, "data/bytes_used"),
       allocation_figure(pool, "metadata/total_bytes"),
-      allocation_figure(pool, "metadata/bytes_used")};
+      allocation_figure(pool, "metadata/bytes_used"),
+      allocation_figure(pool, "global_rsv_size")};
 }
 
 // The kernel takes the first chunk that passes the filter, so the cheap ones are tried first.

@@ -57,6 +57,7 @@ Result<Space> quota_of(const std::string& subvolume);
 // btrfs gives its device away in chunks, each for data or for metadata.
 struct Chunks {
   int64_t device = 0, allocated = 0, free_in_data = 0, metadata = 0, used_metadata = 0;
+  int64_t reserve = 0;  // of the metadata: only the kernel may use it
   bool operator==(const Chunks&) const = default;
 };
 Result<Chunks> chunks_of(const std::string& pool);

@@ -131,4 +131,12 @@ ChunkWork plan_chunks(const btrfs::Chunks& chunks) {
   return needs_room && chunks.free_in_data >= 2 * chunk ? ChunkWork::kFreeAChunk : ChunkWork::kNone;
 }
 
+bool lacks_room_for_metadata(const btrfs::Chunks& chunks) {
+  constexpr int64_t kMinRoom = int64_t{4} << 20, kCopies = 2;
+  if (chunks.metadata == 0) return false;  // sysfs can't be read
+  const int64_t room = chunks.metadata - chunks.used_metadata - chunks.reserve +
+                       (chunks.device - chunks.allocated) / kCopies;
+  return room < std::max(kMinRoom, chunks.metadata / 8);
+}
+
 }  // namespace kubus::kubelet

@@ -69,5 +69,7 @@ std::set<std::string> namespaces_above_share(int64_t pool_bytes,
 // the chunks of data have.
 enum class ChunkWork : uint8_t { kNone, kRenewMetadata, kFreeAChunk };
 ChunkWork plan_chunks(const btrfs::Chunks& chunks);
+// Whether that is near. The free space of the pool doesn't show it until writes fail.
+bool lacks_room_for_metadata(const btrfs::Chunks& chunks);
 
 }  // namespace kubus::kubelet

@@ -143,5 +143,17 @@ TEST(PoolChunks, LeaveRoomForMetadata) {
   EXPECT_EQ(plan(901, 199, 100, 99), ChunkWork::kNone);
 }
 
+TEST(PoolChunks, MetadataLacksRoomHoweverMuchTheDataHas) {
+  auto lacks = [](int64_t allocated, int64_t metadata, int64_t used) {
+    return lacks_room_for_metadata({1000 * kMegabyte, allocated * kMegabyte, 203 * kMegabyte,
+                                    metadata * kMegabyte, used * kMegabyte, 5 * kMegabyte});
+  };
+  EXPECT_TRUE(lacks(999, 8, 1));
+  EXPECT_FALSE(lacks(900, 8, 1));
+  EXPECT_FALSE(lacks(999, 100, 60)) << "a compaction gets its chance first";
+  EXPECT_TRUE(lacks(999, 100, 90));
+  EXPECT_FALSE(lacks_room_for_metadata({}));
+}
+
 }  // namespace
 }  // namespace kubus::kubelet
