@@ -19,6 +19,7 @@ std::function<Object(const Object&)> pod_trimmer() {
       "spec.initContainers.name", "spec.initContainers.resources.requests",
       "spec.initContainers.ports", "spec.initContainers.restartPolicy",
       "spec.volumes.name", "spec.volumes.persistentVolumeClaim", "spec.volumes.ephemeral",
+      "spec.volumes.hostPath",
       "status.phase", "status.startTime", "status.conditions.type", "status.conditions.reason",
       "status.allocatedResources",
       "status.containerStatuses.name", "status.containerStatuses.allocatedResources",

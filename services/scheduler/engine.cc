@@ -5,6 +5,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/placement/standby_room.h"
 #include "services/common/kinds/pods/pods.h"
 
 namespace kubus::scheduler {
@@ -92,6 +93,7 @@ void Engine::on_object(const Object& before, const Object& now, Revision revisio
                        bus::Instant at) {
   if (&(now ? now : before).kind() == &Budgets::kind())
     now ? budgets_.set(now) : budgets_.remove(before);
+  if (&(now ? now : before).kind() == &moves::kind()) switches_.on_move(before, now);
   notify_plugins(before, now, revision, at);
 }
 
@@ -288,7 +290,8 @@ bool Engine::assume(const Candidate& c, Row row, Decision* d, bus::Instant at) {
                 .siblings = siblings_id_of(c.pod),
                 .priority = c.demand->priority,
                 .uid = std::string(c.pod.uid()),
-                .daemon = is_daemon(c.pod)};
+                .daemon = is_daemon(c.pod),
+                .stateless = is_stateless(c.pod)};
   Change came = snapshot_.place(d->key, d->node, std::move(pod));
   assumed_[d->key] = d->pod.uid();
   queue_.placed(d->key, at);
@@ -329,10 +332,11 @@ bool Engine::victims_are_terminating(const Candidate& c) const {
   auto row = node.empty() ? std::nullopt : snapshot_.find(snapshot_.names().find(node));
   if (!row || !snapshot_.facts(*row).present) return false;
   const auto& pods_on = snapshot_.pods_on(*row);
+  const bool is_displaced = switches_.has_displaced(c.pod);
   return std::any_of(pods_on.begin(), pods_on.end(), [&](const Snapshot::Entry* p) {
     const PlacedPod& pod = p->second.pod;
     return pod.terminating && !pod.nominated &&
-           (pod.priority < c.demand->priority || shares_.may_yield(pod, c));
+           (is_displaced || pod.priority < c.demand->priority || shares_.may_yield(pod, c));
   });
 }
 
@@ -340,11 +344,23 @@ bool Engine::victims_are_terminating(const Candidate& c) const {
 // against a neighbour. A confined Pod's priority counts only within its namespace.
 std::optional<Preemption> Engine::find_victims(const Candidate& c, Refusal* refusal, Decision* d) {
   if (!c.demand->preempts) return std::nullopt;
+  if (switches_.has_displaced(c.pod)) {
+    auto found = planner_.preempt(c.demand, budgets_, [&](Row row) {
+      return yielding_to_standby(snapshot_, row, c.pod.ns(), c.demand->priority,
+                                 [this](std::string_view ns) { return shares_.is_confined(ns); });
+    });
+    if (found) {
+      d->precedence = Precedence::kStandby;
+      return found;
+    }
+  }
   if (shares_.is_any_confined()) {
     auto found = planner_.preempt(c.demand, budgets_,
                                   [&](Row row) { return shares_.surplus_on(snapshot_, row, c); });
-    d->for_fair_share = found.has_value();
-    if (found) return found;
+    if (found) {
+      d->precedence = Precedence::kFairShare;
+      return found;
+    }
   }
   if (snapshot_.lowest_priority() >= c.demand->priority) return std::nullopt;
   const bool is_confined = shares_.is_confined(*c.demand);

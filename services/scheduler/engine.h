@@ -18,6 +18,7 @@
 #include "services/scheduler/planner.h"
 #include "services/scheduler/queue/queue.h"
 #include "services/scheduler/reservations.h"
+#include "services/scheduler/switches.h"
 
 namespace kubus::scheduler {
 
@@ -26,6 +27,13 @@ struct Victim {
   std::string key, uid;
   std::optional<int64_t> grace_seconds = {};  // not set: its own
   friend bool operator==(const Victim&, const Victim&) = default;
+};
+
+// Why victims must yield.
+enum class Precedence : uint8_t {
+  kPriority,
+  kFairShare,  // they are the surplus of confined namespaces
+  kStandby,    // the Pod's claim has switched to their node
 };
 
 struct Decision {
@@ -38,7 +46,7 @@ struct Decision {
   bool tried = true;             // false: the result of another Pod with equal needs
   std::string nominated;         // the node that its victims leave, while it has none
   bool preempts = false;         // `victims` must be evicted now
-  bool for_fair_share = false;   // they are the surplus of confined namespaces
+  Precedence precedence = Precedence::kPriority;
   std::vector<Victim> victims;
 };
 
@@ -117,6 +125,7 @@ class Engine {
   Nominations nominations_{snapshot_};
   Budgets budgets_;
   FairShares shares_;
+  Switches switches_;
   Demands demands_;
   Planner planner_;
   Queue queue_;

@@ -6,6 +6,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/placement/standby_room.h"
 #include "services/scheduler/binder.h"
 
 namespace kubus::scheduler {
@@ -25,15 +26,23 @@ std::string nomination(const Decision& d) {
   return json::serialize(json::object{{"status", {{"nominatedNodeName", d.nominated}}}});
 }
 
+const char* message_of(Precedence precedence) {
+  switch (precedence) {
+    case Precedence::kFairShare:
+      return "default-scheduler: preempting because the confined namespace exceeds its fair share";
+    case Precedence::kStandby:
+      return kPreemptedForStandby;
+    case Precedence::kPriority:
+      break;
+  }
+  return "default-scheduler: preempting to accommodate a higher priority pod";
+}
+
 std::string condition(const Decision& d, int64_t now_unix_seconds) {
-  const char* message =
-      d.for_fair_share
-          ? "default-scheduler: preempting because the confined namespace exceeds its fair share"
-          : "default-scheduler: preempting to accommodate a higher priority pod";
   json::object condition{{"type", "DisruptionTarget"},
                          {"status", "True"},
                          {"reason", "PreemptionByScheduler"},
-                         {"message", message},
+                         {"message", message_of(d.precedence)},
                          {"lastTransitionTime", codec::format_time(now_unix_seconds)}};
   return json::serialize(
       json::object{{"status", {{"conditions", json::array{std::move(condition)}}}}});

@@ -24,6 +24,7 @@ class FairShares final : public PartCompiler {
   bool set_namespace(std::string_view name, const Object& ns);
   bool is_any_confined() const { return !confined_.empty(); }
   bool is_confined(const Demand& demand) const { return demand.part(this) != nullptr; }
+  bool is_confined(std::string_view ns) const { return confined_.contains(ns); }
   // Whether the Pod belongs to a confined namespace other than the candidate's.
   bool may_yield(const PlacedPod& pod, const Candidate& candidate) const;
   std::shared_ptr<const void> compile(const Object& pod, Names& names,

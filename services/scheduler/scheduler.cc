@@ -49,15 +49,19 @@ void measure_queue(const Queue::Sizes& sizes) {
   unschedulable.Set(static_cast<double>(sizes.waiting));
 }
 
-// Otherwise a confined namespace could keep the room for as long as it likes.
-void limit_grace(const kit::Informer& pods, std::vector<Victim>* victims) {
-  constexpr int64_t kMaxGraceSeconds = 30;
-  for (Victim& v : *victims) {
+// Otherwise a confined namespace could keep the room for as long as it likes. After a switch, the
+// database is down until its victims have ended.
+void limit_grace(const kit::Informer& pods, Decision* decision) {
+  constexpr int64_t kForFairShareSeconds = 30, kForStandbySeconds = 3;
+  if (decision->precedence == Precedence::kPriority) return;
+  const int64_t limit =
+      decision->precedence == Precedence::kStandby ? kForStandbySeconds : kForFairShareSeconds;
+  for (Victim& v : decision->victims) {
     size_t slash = v.key.find('/');
     Object pod = pods.find(v.key.substr(0, slash), v.key.substr(slash + 1));
     const auto* spec = pod ? pod.as<core::v1::Pod>()->spec() : nullptr;
-    if (spec && spec->termination_grace_period_seconds().value_or(0) > kMaxGraceSeconds)
-      v.grace_seconds = kMaxGraceSeconds;
+    if (spec && spec->termination_grace_period_seconds().value_or(0) > limit)
+      v.grace_seconds = limit;
   }
 }
 
@@ -269,7 +273,7 @@ void Scheduler::act(std::vector<Decision> decisions) {
         placed.push_back(std::move(d));
       }
     } else if (d.preempts) {
-      if (d.for_fair_share) limit_grace(pods_, &d.victims);
+      limit_grace(pods_, &d);
       evictor_.preempt(std::move(d), *fence_);
     } else {
       reporter_.want(d.pod, {std::string(kUnschedulable), d.message, d.nominated}, cause_of(d),

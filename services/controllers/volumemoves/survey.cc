@@ -9,7 +9,6 @@
 #include "schemas/lib/base/lookup.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/nodes/control_plane.h"
-#include "services/common/kinds/placement/view.h"
 #include "services/common/kinds/pods/eviction.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/pool_room.h"
@@ -19,6 +18,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"
+#include "services/controllers/volumemoves/placement_trial.h"
 
 namespace kubus::controllers::volumemoves {
 namespace {
@@ -33,18 +33,6 @@ constexpr size_t kMaxClaims = 64, kMaxPods = 256;  // a transaction has up to 51
 const json::object& pod_spec_in(const json::object& spec) {
   if (spec.contains("jobTemplate")) return pod_spec_in(object_in(spec.at("jobTemplate"), "spec"));
   return object_in(object_in(spec, "template"), "spec");
-}
-
-Object encoded_like(const Object& original, const json::value& value) {
-  auto bytes = codec::from_value(original.kind(), value, nullptr);
-  return bytes ? Object::trusted(original.kind(), Payload(*std::move(bytes))) : original;
-}
-
-Object after_switch(const Object& node) {
-  if (!control_plane::has_own_taint(node)) return node;
-  json::object value = codec::to_value(node.kind(), node.bytes()).as_object();
-  make_object(value, "spec")["taints"] = control_plane::taints_with(node, "");
-  return encoded_like(node, value);
 }
 
 }  // namespace
@@ -299,63 +287,47 @@ std::string Survey::check_evictions(const moves::Move& move) const {
   return "";
 }
 
-// Repeats the scheduler's filters on the state after the switch.
-std::string Survey::check_placement(const moves::Move& move) const {
+bool Survey::wants_automatic(const moves::Move& move) const {
+  return std::ranges::any_of(move.volumes, [this](const moves::Volume& one) {
+    const Object claim = find("persistentvolumeclaims", one.claim);
+    return claim && claim.annotation(standbys::kWanted) == standbys::kAutomatic;
+  });
+}
+
+// They fail over together. The older ones come first, so a new one can't take their room.
+std::vector<Object> Survey::earlier_standbys(const moves::Move& move) const {
+  if (!wants_automatic(move)) return {};
+  std::vector<Object> out;
+  for (const auto& [key, object] : informers_.of("kubus.io", "volumestandbys").all()) {
+    const standbys::Standby other(object);
+    if (other.is_automatic && other.source == move.source && other.target == move.target)
+      out.push_back(object);
+  }
+  std::ranges::stable_sort(out, {},
+                           [](const Object& one) { return one.meta().creation_timestamp(); });
+  if (const Object own = standby_of(move.volumes.front().claim))
+    out.erase(std::ranges::find(out, own.uid(), &Object::uid), out.end());
+  return out;
+}
+
+std::string Survey::check_placement(const moves::Move& move, Room room) const {
   Object target = find("nodes", move.target);
   if (target.field("spec.unschedulable") == "true") return "node " + move.target + " is cordoned";
   if (Status s = check_pool(move); !s) return s.error().message;
-  scheduler::Snapshot snapshot;
-  scheduler::Profile profile = scheduler::default_profile();
-  auto show = [&](const Object& object) {
-    for (const scheduler::Profile::Entry& entry : profile.plugins) {
-      if (object && std::ranges::count(entry.plugin->follows(), &object.kind()) > 0)
-        entry.plugin->on_object({}, object);
-    }
-  };
-  auto place = [&](const Object& pod, std::string_view node) {
-    snapshot.place(key_of(pod), node,
-                   scheduler::placed_pod_of(pod, snapshot.names(), snapshot.pod_groups()));
-  };
-  for (const auto& one : informers_.of("storage.k8s.io", "storageclasses").all()) show(one.second);
-  for (const auto& one : informers_.of("", "nodes").all()) snapshot.set_node(one.second);
-  for (const auto& one : informers_.of("", "namespaces").all())
-    snapshot.pod_groups().set_namespace(one.second);
-  scheduler::Row row = snapshot.set_node(after_switch(target)).row;
-  for (const auto& [key, pod] : informers_.of("", "pods").all()) {
-    if (active(pod) && !node_of(pod).empty()) place(pod, node_of(pod));
+  PlacementTrial trial(informers_, target, room);
+  bool is_shared = false;
+  for (const Object& object : earlier_standbys(move)) {
+    moves::Move other;
+    other.volumes = standbys::Standby(object).volumes;
+    is_shared |= trial.add(Survey(informers_, object), other).empty();
   }
-  std::vector<Object> moving = pods_of(move);
-  for (const Object& pod : moving) snapshot.remove_pod(key_of(pod));
-  scheduler::Demands demands(profile.part_compilers());
-  for (const Object& pod : moving) {
-    if (pod.terminating()) continue;
-    json::object next = codec::to_value(pod.kind(), pod.bytes()).as_object();
-    // The next Pod gets new ephemeral volumes.
-    for (json::value& v : make_array(make_object(next, "spec"), "volumes"))
-      v.as_object().erase("ephemeral");
-    for (const storage::PodClaim& used : storage::claims_of(pod)) {
-      Object volume = volume_of(used.name);
-      show(find("persistentvolumeclaims", used.name));
-      const auto plan = std::ranges::find(move.volumes, used.name, &moves::Volume::claim);
-      if (volume && plan != move.volumes.end())
-        volume = encoded_like(volume, switched_volume(volume, *plan, target));
-      show(volume);
-    }
-    scheduler::PodGroupPtr group = snapshot.pod_groups().find_group(pod);
-    scheduler::View view(
-        snapshot, profile,
-        demands.of(encoded_like(pod, next), *group, snapshot.names(), snapshot.pod_groups()));
-    view.catch_up();
-    if (!view.fits_somewhere()) {
-      scheduler::ChangeSet ignored = scheduler::kNoChange;
-      scheduler::Reasons why = view.reasons_of(row, &ignored);
-      if (why.empty()) why.push_back(view.refusal().message);
-      return fmt::format("pod/{} can't run on {}: {}", pod.name(), move.target,
-                         fmt::join(why, ", "));
-    }
-    place(pod, move.target);
-  }
-  return "";
+  const std::string why = trial.add(*this, move);
+  return is_shared && !why.empty() ? why + " (counting the Pods of other standbys)" : why;
+}
+
+std::string Survey::check_placement(const moves::Move& move) const {
+  const bool preempts = move.failover || (!move.standby.empty() && wants_automatic(move));
+  return check_placement(move, preempts ? Room::kWithPreemption : Room::kFree);
 }
 
 std::string Survey::check(const moves::Move& move) const {

@@ -18,6 +18,9 @@ boost::json::object switched_volume(const Object& volume, const moves::Volume& p
 
 std::vector<Object> objects_in(const kit::Informer& cache, std::string_view ns);
 
+// What Pods can get on a target. Only a switch to a standby preempts (placement/standby_room.h).
+enum class Room : uint8_t { kFree, kWithPreemption };
+
 class Survey {
  public:
   // Returns the caches that it reads.
@@ -36,11 +39,15 @@ class Survey {
   std::string choose(moves::Move* move) const;
   // Whether the Pods may be evicted, and can run on the target.
   std::string check(const moves::Move& move) const;
+  std::string check_placement(const moves::Move& move, Room room) const;
+  // With preemption for a failover, and for a switch to an automatic standby.
   std::string check_placement(const moves::Move& move) const;
   Status check_pool(const moves::Move& move) const;
   // Puts the nodes first whose pools suit the move's volumes best. Equal ones keep their order.
   void sort_by_pool(moves::Move move, std::vector<std::string>* nodes) const;
 
+  // Whether a claim of the move asks for an automatic failover.
+  bool wants_automatic(const moves::Move& move) const;
   Object volume_of(std::string_view claim) const;
   // Returns the VolumeStandby that has the claim; empty if there is none.
   Object standby_of(std::string_view claim) const;
@@ -55,6 +62,7 @@ class Survey {
   std::string choose_failover(const std::string& claim, moves::Move* move) const;
   std::string choose_target(std::vector<std::string> nodes, bool converts, moves::Move* move) const;
   std::vector<std::set<std::string>> claims_used_together() const;
+  std::vector<Object> earlier_standbys(const moves::Move& move) const;
   storage::PoolDemands pool_demands(const moves::Move& move) const;
   Status plan_conversion(const boost::json::object& convert, moves::Move* move) const;
   std::string check_node(const std::string& name, const moves::Move& move) const;

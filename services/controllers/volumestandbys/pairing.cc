@@ -16,6 +16,7 @@ namespace kubus::controllers::volumestandbys {
 namespace {
 
 namespace json = boost::json;
+using volumemoves::Room;
 using volumemoves::Survey;
 
 // The claims that go together, as the move that would switch them to their standby.
@@ -68,12 +69,7 @@ class Group {
         claim);
   }
 
-  bool wants_automatic() const {
-    return std::ranges::any_of(move_.volumes, [this](const moves::Volume& one) {
-      const Object claim = survey_.find("persistentvolumeclaims", one.claim);
-      return claim && claim.annotation(standbys::kWanted) == standbys::kAutomatic;
-    });
-  }
+  bool wants_automatic() const { return survey_.wants_automatic(move_); }
 
   // Without the store, the source's death can't be decided, and the standby's stops the Pods.
   bool is_vital_to_store(const std::string& name) const {
@@ -165,6 +161,7 @@ class Group {
     if (!survey_.is_ready(move_.source)) return "node " + move_.source + " isn't ready";
     if (!plain_.empty()) return needs_pool(plain_);
     std::vector<std::string> reasons;
+    std::string crowded;  // the best node that has room only by preemption
     for (const std::string& node : candidates()) {
       move_.target = node;
       // The former source has a common snapshot, and is often cordoned only for its reboot.
@@ -172,8 +169,12 @@ class Group {
       std::string why = survey_.check_placement(move_);
       if (why.empty()) return "";
       if (reasons.size() < kMaxReasons) reasons.push_back(std::move(why));
+      if (crowded.empty() && wants_automatic() &&
+          survey_.check_placement(move_, Room::kWithPreemption).empty())
+        crowded = node;
     }
-    move_.target.clear();
+    move_.target = crowded;
+    if (!crowded.empty()) return "";
     if (reasons.empty())
       return fmt::format("no other node is ready and has a pool; start one that is down, or {}",
                          storage::kHowToGetPool);
@@ -184,7 +185,7 @@ class Group {
     if (!plain_.empty()) return needs_pool(plain_);
     if (!survey_.is_ready(move_.target)) return "";  // the copy's age shows that
     if (!room_) return room_.error().message;
-    return survey_.check_placement(move_);
+    return survey_.check_placement(move_, Room::kWithPreemption);
   }
 
   std::string endpoint_of(const std::string& name) const {

@@ -1,5 +1,6 @@
 // From Pods without a node to the Pod that preempted their predecessors, and to its author.
 #include "services/common/kinds/confinement/confinement.h"
+#include "services/common/kinds/placement/standby_room.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/obstacles/stuck.h"
@@ -10,6 +11,7 @@ namespace {
 struct Preemption {
   Revision revision;
   Object preemptor;  // empty: it has left the node, or the reader may not see it
+  bool is_for_standby = false;
 };
 
 // False if Pods lacked a node before the Event, or if the workload was complete again after it.
@@ -40,6 +42,13 @@ Object preemptor_in(Reader& reader, const Object& event, const Object& victim) {
   return {};
 }
 
+bool yielded_to_standby(const Object& victim) {
+  const boost::json::object whole = json_of(victim);
+  return std::ranges::any_of(array_in(object_in(whole, "status"), "conditions"), [](const auto& c) {
+    return text_in(c, "message") == scheduler::kPreemptedForStandby;
+  });
+}
+
 // Returns the first preemption of the workload's Pods around the start of the problem.
 std::optional<Preemption> preemption_of(Reader& reader, const Case& problem) {
   constexpr int64_t kReplaceSeconds = 600;
@@ -57,7 +66,7 @@ std::optional<Preemption> preemption_of(Reader& reader, const Case& problem) {
     Object victim = last.empty() ? Object() : last[0].object().value_or(Object());
     if (!victim || whole_of(reader, victim) != problem.workload.key()) continue;
     if (!is_part_of_problem(reader, problem, event)) continue;
-    out = {event.revision(), preemptor_in(reader, event, victim)};
+    out = {event.revision(), preemptor_in(reader, event, victim), yielded_to_standby(victim)};
     if (out->preemptor) break;
   }
   return out;
@@ -100,6 +109,11 @@ void blame_preemptor(Reader& reader, const Case& problem, Explanation* out, Repa
   auto preemption = preemption_of(reader, problem);
   if (!preemption) return;
   if (out->certainty == Certainty::kNoChange) out->certainty = Certainty::kUnknown;
+  if (preemption->is_for_standby) {
+    out->notes.insert(out->notes.begin(),
+                      "Its Pod was preempted for a Pod whose claim has switched to its standby.");
+    return;
+  }
   if (!preemption->preemptor) {
     const Object ns = reader.get({&schema::builtin_kind("", "namespaces"), "", out->subject.ns});
     out->notes.insert(out->notes.begin(),

@@ -69,6 +69,16 @@ bool is_daemon(const Object& pod) {
   return owner && text_of(owner->kind()) == "DaemonSet";
 }
 
+bool is_stateless(const Object& pod) {
+  const auto* owner = controller_reference(pod);
+  if (!owner || text_of(owner->kind()) != "ReplicaSet") return false;
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  if (!spec || !spec->volumes()) return true;
+  return std::none_of(spec->volumes()->begin(), spec->volumes()->end(), [](const auto* volume) {
+    return volume->persistent_volume_claim() || volume->ephemeral() || volume->host_path();
+  });
+}
+
 void add_load(const Load& load, int sign, Capacity* capacity, ExtraUsage* extra_usage) {
   for (size_t r = 0; r < kResources; ++r) capacity->used[r] += sign * load.amounts[r];
   capacity->scored_cpu += sign * load.scored_cpu;
@@ -82,7 +92,8 @@ PlacedPod placed_pod_of(const Object& pod, Names& names, PodGroups& pod_groups) 
                 .pod_group = pod_groups.find_group(pod),
                 .siblings = siblings_id_of(pod),
                 .uid = std::string(pod.uid()),
-                .daemon = is_daemon(pod)};
+                .daemon = is_daemon(pod),
+                .stateless = is_stateless(pod)};
   const auto* body = pod.as<core::v1::Pod>();
   if (body->spec()) out.priority = body->spec()->priority().value_or(0);
   if (body->status()) out.since = body->status()->start_time().value_or(INT64_MAX);

@@ -98,10 +98,13 @@ struct PlacedPod {
   int64_t since = INT64_MAX;  // its start time in unix seconds
   std::string uid;
   bool daemon = false;  // of a DaemonSet: its replacement can't run on another node
+  bool stateless = false;
   bool terminating = false;
   bool nominated = false;  // not there: the node is reserved for it
 };
 bool is_daemon(const Object& pod);
+// Whether a ReplicaSet replaces the Pod, and it has neither a claim nor a path of its node.
+bool is_stateless(const Object& pod);
 PlacedPod placed_pod_of(const Object& pod, Names& names, PodGroups& pod_groups);
 // Adds a load to the usage of a node, or (sign -1) subtracts it.
 void add_load(const Load& load, int sign, Capacity* capacity, ExtraUsage* extra_usage);
