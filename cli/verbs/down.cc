@@ -13,7 +13,7 @@ void declare(Options* options) {
       .range(0, kDay);
   options
       ->number("move-timeout", "N",
-               "Maximum seconds to wait for Pods to get ready on other nodes; 0: don't move them",
+               "Maximum seconds to wait for Pods and claims to move; 0: don't move them",
                kMoveSeconds)
       .range(0, kDay);
 }
@@ -26,6 +26,7 @@ extern const Verb kVerb{
     .summary = "Stop the cluster and its Pods; its data stays",
     .usage = {"down [options]"},
     .details =
+        "Claims with an automatic failover first switch to their standbys. "
         "With the setting --move-pods-at-shutdown, Pods that may run twice first get ready on "
         "other nodes. The other Pods get their preStop hooks, SIGTERM and their grace periods, "
         "critical ones last, while "

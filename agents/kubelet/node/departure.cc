@@ -48,7 +48,8 @@ Departure::Phase Departure::next_phase(int64_t seconds) const {
       written < began_ ? now - began_ >= kStoreAnswers : now - written >= kControllersAnswer;
   bool no_answer = answer == Shutdown::kNone && now - began_ >= kControllersAnswer;
   if (no_store || no_answer || answer == Shutdown::kDeclined) return Phase::kWithoutControllers;
-  return answer == Shutdown::kMovingPods ? Phase::kMoving : phase_;
+  return answer == Shutdown::kMovingPods || answer == Shutdown::kSwitching ? Phase::kMoving
+                                                                           : phase_;
 }
 
 void Departure::enter(Phase phase) {

@@ -9,22 +9,25 @@
 #include "agents/machine/supervisor/stop_pods.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine::commands {
 namespace verb_down {
 namespace {
 
 // Only machines of the control plane know the setting. The controllers answer for the others.
-bool may_move_pods(const ClusterConfig& c) {
+// Claims switch to their standbys without the setting.
+bool may_move_pods(const ClusterConfig& c, const Layout& layout) {
   bool has_own_pods = !c.node.empty() && c.runtime_endpoint.empty();
-  return has_own_pods && (c.joined() || (c.nodes_port != 0 && c.move_pods_at_shutdown));
+  bool has_work = c.move_pods_at_shutdown || exists(layout.kubelet() + "/standbys");
+  return has_own_pods && (c.joined() || (c.nodes_port != 0 && has_work));
 }
 
 // No failure keeps the machine from stopping.
 void stop_gracefully(const Command& call, const ClusterConfig& config, const Layout& layout,
                      StopRequest* request) {
   int64_t seconds = call.options.number("move-timeout");
-  if (seconds > 0 && may_move_pods(config) && lock_owner(layout.lock()) != 0) {
+  if (seconds > 0 && may_move_pods(config, layout) && lock_owner(layout.lock()) != 0) {
     if (Status s = move_pods(layout, seconds, request); !s)
       std::fprintf(stderr, "warning: %s\n", s.error().message.c_str());
   }

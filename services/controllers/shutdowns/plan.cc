@@ -12,15 +12,21 @@ namespace kubus::controllers::shutdowns {
 
 using nodes::Shutdown;
 
-Shutdown next_step(const Object& node, bool enabled, const std::function<bool()>& is_busy) {
+bool is_waiting(const Object& node) {
+  return nodes::announced_shutdown(node) == Shutdown::kMovingPods &&
+         !nodelifecycle::is_unreachable(node) &&
+         nodes::shutdown_of(node) != Shutdown::kStoppingPods;
+}
+
+Shutdown next_step(const Object& node, bool enabled, bool is_switching,
+                   const std::function<bool()>& is_busy) {
+  if (is_switching) return enabled ? Shutdown::kMovingPods : Shutdown::kSwitching;
   Shutdown announced = nodes::announced_shutdown(node);
   if (!enabled) return announced == Shutdown::kNone ? Shutdown::kNone : Shutdown::kDeclined;
   // A kubelet of 0.3.0 announces nothing, and neither does one that couldn't reach the store.
   if (nodelifecycle::has_stopped(node)) return Shutdown::kStoppingPods;
   if (announced == Shutdown::kNone && !nodes::is_shutting_down(node)) return Shutdown::kNone;
-  bool may_wait = announced == Shutdown::kMovingPods && !nodelifecycle::is_unreachable(node) &&
-                  nodes::shutdown_of(node) != Shutdown::kStoppingPods;
-  return may_wait && is_busy() ? Shutdown::kMovingPods : Shutdown::kStoppingPods;
+  return is_waiting(node) && is_busy() ? Shutdown::kMovingPods : Shutdown::kStoppingPods;
 }
 
 bool is_stuck(const Object& set, const std::vector<Object>& pods, std::string_view node) {

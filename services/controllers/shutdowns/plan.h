@@ -11,9 +11,14 @@
 
 namespace kubus::controllers::shutdowns {
 
+// Whether the node's kubelet waits for the controllers before it stops its Pods.
+bool is_waiting(const Object& node);
+
 // Returns the answer that the Node should have. `enabled`: the setting movePodsAtShutdown.
-// `is_busy` returns whether anything is still moving away; it is called only if that matters.
-nodes::Shutdown next_step(const Object& node, bool enabled, const std::function<bool()>& is_busy);
+// `is_switching`: claims are on their way to their standbys. `is_busy` returns whether anything
+// else is still moving away; it is called only if that matters.
+nodes::Shutdown next_step(const Object& node, bool enabled, bool is_switching,
+                          const std::function<bool()>& is_busy);
 
 // Whether the ReplicaSet with these Pods can't get another ready Pod outside the node: none is
 // starting, and the next one is refused or fits nowhere.

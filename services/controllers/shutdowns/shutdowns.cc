@@ -10,6 +10,7 @@
 #include "services/controllers/pods.h"
 #include "services/controllers/replicaset/stranded.h"
 #include "services/controllers/shutdowns/plan.h"
+#include "services/controllers/shutdowns/switches.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::shutdowns {
@@ -24,6 +25,8 @@ const char* message_of(Shutdown step) {
   switch (step) {
     case Shutdown::kDeclined:
       return "The setting movePodsAtShutdown is off";
+    case Shutdown::kSwitching:
+      return "Claims with an automatic failover switch to their standbys first";
     case Shutdown::kMovingPods:
       return "Pods that may run twice get ready on other nodes first";
     case Shutdown::kStoppingPods:
@@ -53,6 +56,7 @@ class Shutdowns : public Controller {
   kit::Informer &nodes_, &sets_, &deployments_, &images_, &settings_;
   ObjectIndex& pods_;
   kit::Reconciler reconciler_;
+  Switches switches_;
   bool enabled_ = false;
 };
 
@@ -67,7 +71,8 @@ Shutdowns::Shutdowns(Shared& shared)
       reconciler_(
           shared.ports, shared.client, {.name = "shutdowns"},
           {&nodes_, &sets_, &deployments_, &images_, &settings_, &shared.informers.of("", "pods")},
-          [this](kit::Pass& pass) { reconcile(pass); }) {
+          [this](kit::Pass& pass) { reconcile(pass); }),
+      switches_(shared, reconciler_) {
   nodes_.on_change([this](const kit::Informer::Change& c) {
     if (c.now) reconciler_.add(std::string(c.now.name()), revision_of(c));
   });
@@ -83,9 +88,9 @@ void Shutdowns::on_settings(const kit::Informer::Change& change) {
 void Shutdowns::reconcile(kit::Pass& pass) {
   Object node = nodes_.find("", pass.key());
   if (!node) return;
-  Shutdown step = next_step(node, enabled_,
+  Shutdown step = next_step(node, enabled_, switches_.advance(pass, node),
                             [&] { return awaits_pods(node.name()) || awaits_images(node.name()); });
-  if (step == Shutdown::kMovingPods) pass.again_after(kMoveRecheck);
+  if (step == Shutdown::kMovingPods || step == Shutdown::kSwitching) pass.again_after(kMoveRecheck);
   if (step == nodes::recorded_shutdown(node)) return;
   bool is_true = step == Shutdown::kMovingPods || step == Shutdown::kStoppingPods;
   auto change = nodelifecycle::with_patch(

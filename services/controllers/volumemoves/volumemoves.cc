@@ -7,6 +7,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/nodes/control_plane.h"
+#include "services/common/kinds/nodes/shutdown.h"
 #include "services/common/kinds/pods/eviction.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/policy/fenced_pods.h"
@@ -232,9 +233,17 @@ class MoveStep {
   // ---- Pods and volumes ----
 
   void evict() {
+    // A shutdown stops the Pods in any case, so a disruption budget could only prolong their pause.
+    const bool ignores_budgets =
+        object_.annotation(nodes::kShutdownOf) == move_.source &&
+        nodes::announced_shutdown(survey_.find("nodes", move_.source)) != nodes::Shutdown::kNone;
     for (const Object& pod : survey_.pods_of(move_)) {
-      if (node_of(pod) == move_.source && !pod.terminating())
+      if (node_of(pod) != move_.source || pod.terminating()) continue;
+      if (ignores_budgets) {
+        add(kit::delete_request(pod.key(), std::nullopt, {.uid = std::string(pod.uid())}));
+      } else {
         add(pods::eviction_of(pod, number_in(spec_, "gracePeriodSeconds", -1)));
+      }
     }
   }
 

@@ -8,3 +8,6 @@ component(volume_snapshots
 component(custom_objects
   TESTS custom_objects_test.cc
   TEST_DEPS kubus_controllers kubus_explanation kubus_store_testing)
+component(standby_switches
+  TESTS standby_switches_test.cc
+  TEST_DEPS kubus_controllers kubus_scheduler kubus_store_testing)

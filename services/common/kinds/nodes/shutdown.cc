@@ -10,7 +10,8 @@ Shutdown step_in_condition(const Object& node, std::string_view type) {
   const auto* status = node ? node.as<core::v1::Node>()->status() : nullptr;
   for (const auto* condition : Elements(get(status, &core::v1::NodeStatus::conditions))) {
     if (text_of(condition->type()) != type) continue;
-    for (Shutdown step : {Shutdown::kDeclined, Shutdown::kMovingPods, Shutdown::kStoppingPods}) {
+    for (Shutdown step : {Shutdown::kDeclined, Shutdown::kSwitching, Shutdown::kMovingPods,
+                          Shutdown::kStoppingPods}) {
       if (text_of(condition->reason()) == reason_of(step)) return step;
     }
   }
@@ -23,6 +24,8 @@ std::string_view reason_of(Shutdown step) {
   switch (step) {
     case Shutdown::kDeclined:
       return "PodsStay";
+    case Shutdown::kSwitching:
+      return "SwitchingClaims";
     case Shutdown::kMovingPods:
       return "MovingPods";
     case Shutdown::kStoppingPods:

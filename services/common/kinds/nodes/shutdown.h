@@ -15,11 +15,14 @@ namespace kubus::nodes {
 enum class Shutdown : uint8_t {
   kNone,
   kDeclined,      // only as an answer: the cluster doesn't move Pods
+  kSwitching,     // only as an answer: it doesn't, but claims switch to their standbys first
   kMovingPods,    // the node takes no Pods, and those that may run twice get a replacement
   kStoppingPods,  // Services also avoid its Pods; this lasts until the machine returns
 };
 
 inline constexpr std::string_view kMachineShuttingDown = "MachineShuttingDown";
+// Of a VolumeMove that the controllers have created for a shutdown: the node.
+inline constexpr std::string_view kShutdownOf = "kubus.io/shutdown-of";
 
 // Returns the reason that stands for the step in either condition.
 std::string_view reason_of(Shutdown step);
