@@ -136,7 +136,11 @@ class VolumeStandbys final : public Controller {
   void pair(kit::Pass& pass) {
     const std::string& ns = pass.key();
     const auto wanted = plan_pairings(shared_.informers, ns, shared_.ports.clock.wall_seconds());
-    const bool waits = std::ranges::count(wanted, "", &Pairing::target) > 0;
+    // An obstacle suspends automatic failovers and switches, so its end must show soon.
+    const bool waits = std::ranges::any_of(wanted, [](const Pairing& pairing) {
+      return pairing.target.empty() ||
+             (!pairing.obstacle.empty() && pairing.spec.contains("automatic"));
+    });
     if (!wanted.empty()) pass.again_after(waits ? kPlaceEvery : kPairEvery);
     for (const Object& object : volumemoves::objects_in(standbys_, ns)) {
       const bool stays = std::ranges::any_of(wanted, [&](const Pairing& pairing) {

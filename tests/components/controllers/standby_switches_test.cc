@@ -198,6 +198,17 @@ TEST_F(StandbySwitches, PodsWithFilesOrAHigherPriorityAreAnObstacle) {
   EXPECT_EQ(phase(), "Failed");
 }
 
+TEST_F(StandbySwitches, TheEndOfAnObstacleShowsWithinSeconds) {
+  database("db", 1);
+  for (int round = 0; round < 2; ++round) {
+    must(w.api.patch("nodes", "", "b", R"({"spec":{"unschedulable":true}})"));
+    EXPECT_THAT(obstacle("db"), HasSubstr("cordoned"));
+    must(w.api.patch("nodes", "", "b", R"({"spec":{"unschedulable":null}})"));
+    w.run(seconds(3));
+    EXPECT_EQ(w.api.get("volumestandbys", "default", "db").text("status.obstacle"), "");
+  }
+}
+
 TEST_F(StandbySwitches, AConfinedNamespacePreemptsNoNeighbour) {
   database("db", 35);
   must(w.api.create("namespaces", "", R"({"metadata":{"name":"shop"}})"));
