@@ -90,7 +90,7 @@ int serve(const bus::HostProgram& program) {
   const ingress::Listening last = ingress::read_listening(state);
   settings->shared_address = last.shared_address;
   if (!last.ports.empty()) listen();
-  ingress::visitors::Upkeep upkeep(host.ports(), state);
+  ingress::visitors::Upkeep upkeep(host.ports(), state, given.text("leases"));
   // Reports mean nothing until the rules are known.
   auto on_targets = [&](ingress::Targets targets) {
     counter.set_targets(std::move(targets));
@@ -139,6 +139,8 @@ int main(int argc, char** argv) {
                        "Directory from which the kubelet serves figures and access logs");
   program.options.number("keep-log-mib", "N", "The kubelet's option of this name", 1024)
       .range(1, INT32_MAX);
+  program.options.text("leases", "FILE", "File in which the kubelet lists the leases of claims",
+                       "");
   program.options.flag("leave", "Send visitors to other machines, let requests finish, then exit");
   program.options.flag("remove", "Stop haproxy and keepalived, then exit");
   if (auto end = program.parse(argc, argv)) return *end;

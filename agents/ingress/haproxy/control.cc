@@ -310,7 +310,7 @@ Status Control::reload(const std::string& id) const {
   int process = pid();
   if (process == 0) return Error(Code::kUnavailable, "haproxy has ended");
   std::map<std::string, int> variables;  // the new worker starts without them
-  for (const char* name : {kLeavingVariable, kCheckedVariable}) {
+  for (const char* name : {kLeavingVariable, kCheckedVariable, kCutOffVariable}) {
     if (auto value = get_variable(directory_, name); value && *value != 0) variables[name] = *value;
   }
   // The id stays the same if the reload replaces commands.

@@ -6,7 +6,9 @@
 #include "agents/ingress/haproxy/main_file.h"
 #include "agents/ingress/haproxy/socket.h"
 #include "agents/ingress/testing/haproxy.h"
+#include "agents/ingress/visitors/cut_off.h"
 #include "agents/ingress/visitors/leaving.h"
+#include "bus/kit/testing/cluster.h"
 
 namespace kubus::ingress::visitors {
 namespace {
@@ -73,6 +75,37 @@ TEST_F(VisitorsTest, TheHealthUrlFailsWhileTheMachineLeavesAndRequestsAreStillSe
   EXPECT_TRUE(*check_leaving(directory));
   EXPECT_EQ(health(), "503");
   EXPECT_EQ(get("a.b", "/"), "first");
+}
+
+TEST_F(VisitorsTest, TheHealthUrlFailsWhileTheMachineIsCutOff) {
+  apply();
+  ASSERT_TRUE(set_variable(directory, kCutOffVariable, 1));
+  reload();
+  EXPECT_EQ(health(), "503");
+  EXPECT_EQ(get("a.b", "/"), "first");
+  ASSERT_TRUE(set_variable(directory, kCutOffVariable, 0));
+  EXPECT_EQ(health(), "200");
+}
+
+TEST(CutOff, NeedsALeaseThatHasEndedAndTheSilenceOfAllMachines) {
+  constexpr std::chrono::seconds kLease{15};
+  kit::testing::Cluster cluster;
+  const bus::Clock& clock = cluster.host("ingress").ports().clock;
+  auto lease = [&] {
+    return agents::LeaseEnd{clock.now() + kLease, clock.wall_ns() + bus::Duration(kLease).count()};
+  };
+  const std::set<ip::Range> one{*ip::parse_range("10.244.1.0/24")},
+      both{*one.begin(), *ip::parse_range("10.244.2.0/24")};
+  agents::LeaseEnds leases{{"first", lease()}};
+  EXPECT_FALSE(is_cut_off({}, clock, both, {both, both}));
+  EXPECT_FALSE(is_cut_off(leases, clock, both, {both, both}));
+  cluster.world.run_for(2 * kLease);
+  leases["second"] = lease();
+  EXPECT_TRUE(is_cut_off(leases, clock, both, {both, both}));
+  EXPECT_FALSE(is_cut_off(leases, clock, both, {one, one}));
+  EXPECT_FALSE(is_cut_off(leases, clock, {}, {})) << "without routes, nothing is probed";
+  leases["first"] = lease();
+  EXPECT_FALSE(is_cut_off(leases, clock, both, {both, both}));
 }
 
 TEST_F(VisitorsTest, TheHealthUrlReturnsWhenAShutdownIsInterrupted) {

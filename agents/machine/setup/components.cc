@@ -31,6 +31,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/node/dns_ports.h"
+#include "services/common/host/node/lease_ends.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/bundles.h"
@@ -410,12 +411,12 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   out->push_back(dns_of(c, layout));
   if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
-  out->push_back(
-      own("ingress", layout, "ingress:" + c.node,
-          {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
-           std::to_string(c.ingress_http_port), "--https-port",
-           std::to_string(c.ingress_https_port), "--requests", layout.kubelet() + requests::kFolder,
-           "--keep-log-mib", std::to_string(c.keep_log_mib)}));
+  out->push_back(own(
+      "ingress", layout, "ingress:" + c.node,
+      {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
+       std::to_string(c.ingress_http_port), "--https-port", std::to_string(c.ingress_https_port),
+       "--requests", layout.kubelet() + requests::kFolder, "--keep-log-mib",
+       std::to_string(c.keep_log_mib), "--leases", agents::lease_ends_file(layout.id())}));
   out->back().argv.insert(
       out->back().argv.end(),
       {"--internal", c.pod_cidr + "," + c.service_cidr + "," + read_added_ranges(layout)});

@@ -1,0 +1,22 @@
+// Decides whether this machine gives up its visitors without a shutdown. Pure.
+#pragma once
+
+#include <algorithm>
+#include <set>
+
+#include "services/common/host/interface/machine_watch.h"
+#include "services/common/host/node/lease_ends.h"
+
+namespace kubus::ingress::visitors {
+
+// Returns whether a lease has ended, and all other machines are silent. Either alone is no reason:
+// the last survivor still serves its sites, and a machine with neighbours reaches the new copy.
+// `machines`: the ranges of the others. Without any, nothing shows that the machine is alone.
+inline bool is_cut_off(const agents::LeaseEnds& leases, const bus::Clock& clock,
+                       const std::set<ip::Range>& machines, const agents::Silence& silence) {
+  auto has_ended = [&](const auto& lease) { return lease.second.left(clock) < bus::Duration(); };
+  return std::ranges::any_of(leases, has_ended) && !machines.empty() &&
+         std::ranges::includes(silence.all, machines);
+}
+
+}  // namespace kubus::ingress::visitors
