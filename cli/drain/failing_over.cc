@@ -98,6 +98,13 @@ class NodeFailover {
     } while (pause(session_, kPoll, patience));
     if (session_.interrupted()) return Error(Code::kTimeout, "interrupted");
     if (!node_answers(session_, node_)) return {};
+    const auto node = session_.get({&schema::builtin_kind("", "nodes"), "", node_});
+    if (node && inquiry::pool_failure_of(*node)) {
+      return Error(
+          Code::kConflict,
+          fmt::format("node {} is ready, but can't use its pool; if you can't repair it, {}", node_,
+                      inquiry::failover_advice(node_, true)));
+    }
     return Error(Code::kConflict,
                  fmt::format("node {0} is ready, so `kubus node switchover {0}` switches without "
                              "a loss; --force fails over anyway",

@@ -7,9 +7,9 @@ component(bridge_targets
   SRCS http/beast_client.cc http/guarded_client.cc http/network.cc sinks/cause.cc sinks/explainer.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
        http/mail_client.cc sinks/chat.cc sinks/endpoint.cc sinks/heartbeat.cc sinks/incidents.cc
        sinks/incident.cc sinks/incident_memory.cc sinks/incident_text.cc
-       http/smtp_transcript.cc sinks/mail_backlog.cc sinks/receipt.cc
+       http/smtp_transcript.cc sinks/mail_backlog.cc sinks/receipt.cc sinks/standby_text.cc
   TESTS sinks/chat_test.cc sinks/incidents_test.cc sinks/targets_test.cc
-        http/smtp_transcript_test.cc sinks/receipt_test.cc sinks/refusals_test.cc
+        http/smtp_transcript_test.cc sinks/receipt_test.cc sinks/refusals_test.cc sinks/standby_text_test.cc
   DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_node kubus_policy kubus_proxies kubus_schema_machines kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge MAIN main.cc

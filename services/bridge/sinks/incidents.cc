@@ -98,8 +98,10 @@ struct Incidents::Group {
 
   int64_t alarm_due(const Remembered& one, int64_t own) const {
     const Incident& it = one.incident;
-    // People must learn at once that the cluster has changed their application.
-    if (it.reason == diagnosis::name_of(Reason::kReverted)) return own;
+    // People must learn at once that the cluster has changed their application, or won't as they
+    // expect.
+    constexpr std::array kUrgent{Reason::kReverted, Reason::kFailedOver, Reason::kFailoverNeeded};
+    if (std::ranges::count(kUrgent, it.reason, diagnosis::name_of) > 0) return own;
     // Failing requests are news only if they outlast the outage that explains them.
     if (it.reported <= Reported::kFlapping && one.role == Role::kSymptom &&
         outage > it.began - kAftermath)

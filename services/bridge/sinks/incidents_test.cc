@@ -111,6 +111,16 @@ TEST_F(IncidentsTest, FlappingHidesNoLongOutageAndNoWorseOne) {
   EXPECT_EQ(posts.size(), 5U);
 }
 
+TEST_F(IncidentsTest, AFailoverDoesNotWaitForItsGroup) {
+  add(true, "web", "ProbeFailing");
+  pass(5);
+  add(true, "move", "FailedOver", true);
+  pass(1);
+  add(true, "data", "FailoverNeeded", true);
+  pass(1);
+  EXPECT_THAT(posts, ElementsAre("Problem: web", "Problem: move", "Problem: data"));
+}
+
 TEST_F(IncidentsTest, AFailureWithANewCauseIsNoRelapse) {
   flap(1);
   cause = ++revision;

@@ -9,9 +9,10 @@
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/sinks/links.h"
+#include "services/bridge/sinks/standby_text.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/history/inquiry/object_reads.h"
-#include "services/history/inquiry/standby_copies.h"
 
 namespace kubus::bridge {
 
@@ -50,27 +51,6 @@ bool has_severity(const kit::EventView& event, Severity least) {
 
 bool reports_lost_node(const Message& m) {
   return m.type == Message::Type::kOpened && m.kind == "Node" && m.reason == "NodeLost";
-}
-
-// Appends the command, and the ages of the copies. Claims of hidden namespaces get no name.
-void add_standbys(const std::vector<Object>& all, const TargetContext& context, Message* m) {
-  constexpr size_t kMaxCopies = 10;
-  const std::string command = "kubus node failover " + m->name;
-  size_t count = 0;
-  for (const Object& object : all) {
-    const standbys::Standby standby(object);
-    if (standby.source != m->name || !standby.state.has_copy() || ++count > kMaxCopies) continue;
-    if (count == 1) m->sentence.words(". If it stays down, run ").value(command);
-    m->sentence.words(count == 1 ? ". The standby of " : "; the standby of ");
-    if (context.sees_problems_in && context.sees_problems_in(object.ns())) {
-      m->sentence.value("pvc/" + object.key().name).words(" in ").value(object.ns());
-    } else {
-      m->sentence.words("a claim");
-    }
-    m->sentence.words(" is " + inquiry::age_of_copy(standby.state, context.ports.clock.wall_ns()));
-  }
-  if (count > kMaxCopies)
-    m->sentence.words("; and " + std::to_string(count - kMaxCopies) + " more");
 }
 
 }  // namespace
@@ -154,10 +134,23 @@ void MessageSource::read(const Items& items, size_t detailed, Done done) {
   all->finish_one();
 }
 
-// If the standbys can't be read, the messages go without them.
+// If the standbys or moves can't be read, the messages go without them.
 void MessageSource::name_standbys(std::vector<Message> messages, Done done) {
-  if (std::ranges::none_of(messages, reports_lost_node)) return done(std::move(messages));
+  constexpr size_t kMaxReads = 50;
   auto all = std::make_shared<Gathering>(Gathering{std::move(done), std::move(messages), {}});
+  for (Message& m : all->messages) {
+    const std::optional<ObjectKey> key = storage_witness_of(m);
+    if (!key || all->pending > kMaxReads) continue;
+    ++all->pending;
+    call(kit::request_for(wire::Verb::Get, *key),
+         [this, all, &m, kind = key->kind](Result<kit::Answer> got) {
+           const auto witness =
+               got ? inquiry::object_in(*got, *kind, got->outcome().object()) : got.error();
+           if (witness) add_storage_details(*witness, context_.ports.clock.wall_ns(), &m);
+           all->finish_one();
+         });
+  }
+  if (std::ranges::none_of(all->messages, reports_lost_node)) return all->finish_one();
   call(kit::request_for(wire::Verb::List, {&standbys::kind(), "", ""}),
        [this, all](Result<kit::Answer> got) {
          std::vector<Object> objects;

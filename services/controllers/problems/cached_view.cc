@@ -100,6 +100,7 @@ CachedView::CachedView(Shared& shared, OnDirty on_dirty)
   }
   follow(shared.informers.of("kubus.io", "guards"), true);
   follow(shared.informers.of("kubus.io", "standingguards"), true);
+  follow(shared.informers.of("kubus.io", "volumemoves"), true);
   follow(shared.informers.of("kubus.io", "volumestandbys"), false);
   follow(shared.informers.of("discovery.k8s.io", "endpointslices"), false);
   follow(shared.informers.of("storage.k8s.io", "storageclasses"), false);

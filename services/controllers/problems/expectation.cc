@@ -61,8 +61,9 @@ class Expectation {
   int64_t by_shutdowns() const {
     using enum Reason;
     const bool is_of_node = !around_.witness && is_one_of(reason_, {kNodeLost, kNodeNotReady});
-    const bool lacks_node = around_.has_overdue_run ||
-                            is_one_of(reason_, {kUnschedulable, kVolumeMissing, kStandbyAtRisk});
+    const bool lacks_node =
+        around_.has_overdue_run ||
+        is_one_of(reason_, {kUnschedulable, kVolumeMissing, kStandbyAtRisk, kFailoverNeeded});
     return std::max(is_of_node || lacks_node ? by_any_shutdown(start_) : 0,
                     around_.witness ? end_of_shutdown(around_.witness->shutdown, start_) : 0);
   }

@@ -15,6 +15,7 @@
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/guards/standing.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/common/kinds/subscriptions/problems.h"
 #include "services/controllers/problems/cached_view.h"
@@ -57,6 +58,7 @@ bool is_long_wait(const diagnosis::Finding& finding) {
     case kRolloutStuck:
     case kDeletionStuck:
     case kStandbyAtRisk:
+    case kFailoverNeeded:
       return true;
     case kNotDelivering:
       return finding.message == diagnosis::kSenderAdvice;
@@ -81,6 +83,11 @@ ObjectKey from_queue_key(const std::string& key, const schema::Registry& kinds) 
           key.substr(second + 1)};
 }
 
+// Whether its Problems report a single occurrence, and then expire.
+bool has_occurrences(const schema::KindInfo& kind) {
+  return kind == guards::kind() || kind == moves::kind();
+}
+
 // Returns the subject of a Problem, or the Problem's own key if it is none that the controller
 // keeps.
 ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
@@ -92,7 +99,7 @@ ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
   if (kind != nullptr) kind = &schema::as_builtin(*kind);
   // By number, because a definition can take over a built-in kind.
   auto is_its_kind = [&](const schema::KindInfo* one) { return one->number == kind->number; };
-  if (kind == nullptr || (!diagnosis::is_custom(*kind) && *kind != guards::kind() &&
+  if (kind == nullptr || (!diagnosis::is_custom(*kind) && !has_occurrences(*kind) &&
                           *kind != guards::standing_kind() &&
                           std::ranges::none_of(diagnosis::subject_kinds(), is_its_kind)))
     return problem.key();
@@ -261,7 +268,7 @@ void Problems::reconcile(kit::Pass& pass) {
   }
   // Names and groups have dots, so two subjects can have one name for their Problem.
   if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
-  if (!finding && *key.kind == guards::kind()) return end_problem(pass, problem, Ending::kExpired);
+  if (!finding && has_occurrences(*key.kind)) return end_problem(pass, problem, Ending::kExpired);
   if (!exists) return end_problem(pass, problem, Ending::kDeleted);
   paces_[pass.key()].inherited = diagnosis::creation_of(problem) < leading_since;
   if (!paces_[pass.key()].generation) paces_[pass.key()].generation = subject.generation();

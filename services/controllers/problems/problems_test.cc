@@ -163,6 +163,9 @@ class StandbyProblems : public ProblemsTest {
             R"("spec":{{"source":"a","nodeName":"b"}},"status":{{"phase":"{}","phaseTime":{}{}}})",
             phase, ago(0), more));
   }
+  void enter_automatic(const char* phase, const char* state) {
+    enter(phase, fmt::format(R"(,"automatic":"{}","automaticTime":{})", state, ago(0)));
+  }
 };
 
 TEST_F(StandbyProblems, EachFaultHasItsTimeOfGrace) {
@@ -177,6 +180,64 @@ TEST_F(StandbyProblems, EachFaultHasItsTimeOfGrace) {
     EXPECT_EQ(after(5), "");
     EXPECT_EQ(ending(), "recovered");
   }
+}
+
+TEST_F(StandbyProblems, AnAutomaticFailoverThatWouldNotHappenIsARisk) {
+  for (auto [state, grace] : {std::pair("Refused", 15), std::pair("Suspended", 600)}) {
+    enter_automatic("Current", state);
+    EXPECT_EQ(after(grace - 3), "") << state;
+    EXPECT_TRUE(after(6).starts_with("persistentvolumeclaim.data StandbyAtRisk")) << state;
+    enter_automatic("Current", "Armed");
+    EXPECT_EQ(after(5), "");
+    EXPECT_EQ(ending(), "recovered");
+  }
+}
+
+TEST_F(StandbyProblems, ADeadSourceNeedsAPersonIfItsFailoverIsBlockedOrSuspended) {
+  auto needs_person = [&](int seconds) { return after(seconds).contains(" FailoverNeeded: "); };
+  for (const char* state : {"Due", "Suspended", "Refused"}) {
+    set_source("Unknown");
+    for (const char* quiet : {"", "Armed"}) {
+      enter_automatic("Behind", quiet);
+      EXPECT_FALSE(needs_person(100)) << quiet;
+    }
+    enter_automatic("Behind", state);
+    EXPECT_FALSE(needs_person(12)) << state;
+    EXPECT_TRUE(needs_person(6)) << state;
+    enter_automatic("Behind", "Armed");
+    EXPECT_TRUE(needs_person(30)) << "the source is still down";
+    set_source("True");
+    enter_automatic("Current", "Armed");
+    EXPECT_EQ(after(5), "");
+  }
+}
+
+TEST_F(StandbyProblems, ADeadPoolNeedsAPersonUnlessTheFailoverIsArmed) {
+  put("nodes", "a",
+      fmt::format(R"("status":{{"conditions":[{{"type":"Ready","status":"True"}},)"
+                  R"({{"type":"PoolProblem","status":"True","reason":"KubeletPoolUnusable",)"
+                  R"("lastTransitionTime":{}}}]}})",
+                  ago(0)));
+  enter_automatic("Current", "Armed");
+  EXPECT_FALSE(after(20).contains("FailoverNeeded"));
+  enter("Current");
+  EXPECT_TRUE(after(3).contains("data FailoverNeeded: Its node can't use its pool"));
+}
+
+TEST_F(ProblemsTest, ReportsAnAutomaticFailoverForAMinute) {
+  for (auto [name, automatic, phase] :
+       {std::tuple("a", true, "Succeeded"), std::tuple("b", false, "Succeeded"),
+        std::tuple("c", true, "Failed")}) {
+    put("volumemoves", name,
+        fmt::format(R"("spec":{{"claim":"data","failover":{{"node":"n","automatic":{}}}}},)"
+                    R"("status":{{"phase":"{}","phaseTime":{}}})",
+                    automatic, phase, ago(0)));
+  }
+  EXPECT_EQ(after(50),
+            "volumemove.a FailedOver: The cluster has switched to a standby, and up to 15 seconds "
+            "of writes are lost;");
+  EXPECT_EQ(after(15), "");
+  EXPECT_EQ(ending(), "expired");
 }
 
 TEST_F(StandbyProblems, ADifferenceLastsUntilAnEqualComparison) {

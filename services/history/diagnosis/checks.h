@@ -21,6 +21,8 @@ inline constexpr const char* kBeingCreated = "the container is still being creat
 // The message if the sender of Subscriptions is silent.
 inline constexpr const char* kSenderAdvice =
     "see `kubus doctor` and logs/subscriptions.log on the control plane";
+// Begins the impact of FailoverNeeded, unless the node is still ready.
+inline constexpr const char* kSourceIsDown = "Its node is down";
 
 using Verdict = std::optional<Finding>;
 
@@ -28,6 +30,9 @@ using Verdict = std::optional<Finding>;
 inline constexpr int64_t kDeletionSeconds = 60;
 // How long a restart is reported, so that a new leader of the controllers still finds it.
 inline constexpr int64_t kRestartSeconds = 60;
+// How long a single occurrence is reported. Alertmanager by default waits 30 s before it passes an
+// alert on.
+inline constexpr int64_t kReportSeconds = 60;
 // How long an object may wait for another that is created with it, or for room.
 inline constexpr int64_t kOrderSeconds = 3;
 
@@ -56,7 +61,9 @@ Verdict check_backups(View& view, const Object& report);
 Verdict check_claim_backup(const Object& claim);
 // For a VolumeStandby, or the claim with its name.
 Verdict check_standby(View& view, const Object& subject);
+Verdict check_failover(View& view, const Object& move);
 Health health_of_standby(View& view, const Object& claim);
+Health health_of_source(View& view, const Object& claim);
 Verdict check_settings(const Object& object);
 Verdict check_autoscaler(View& view, const Object& autoscaler);
 Verdict check_certificate(View& view, const Object& holder);

@@ -54,8 +54,10 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
       kind == "BackendTLSPolicy")
     return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") {
+    Verdict of_standby = check_standby(view, subject);
+    if (of_standby && of_standby->reason == Reason::kFailoverNeeded) return of_standby;
     Verdict of_volume = check_claim(view, subject);
-    if (!of_volume) of_volume = check_standby(view, subject);
+    if (!of_volume) of_volume = std::move(of_standby);
     return of_volume ? of_volume : check_claim_backup(subject);
   }
   if (kind == "ClusterSettings") return check_settings(subject);
@@ -106,9 +108,9 @@ std::string_view name_of(Reason reason) {
       "ScalingFailed",      "NotReady",        "BackupFailed",      "BackupOverdue",
       "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
       "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
-      "CallsFailing",       "VolumeAtRisk",    "StandbyAtRisk",     "Reverted",
-      "GuardFailed",        "PortConflict",    "NodeCloned",        "HostConflict",
-      "Restarted"};
+      "CallsFailing",       "VolumeAtRisk",    "StandbyAtRisk",     "FailoverNeeded",
+      "FailedOver",         "Reverted",        "GuardFailed",       "PortConflict",
+      "NodeCloned",         "HostConflict",    "Restarted"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kRestarted) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
@@ -236,8 +238,10 @@ Verdict diagnose(View& view, const Object& subject) {
 }
 
 Verdict diagnose_for_list(View& view, const Object& subject) {
-  // Guards aren't among subject_kinds(): a revert is news for subscribers, but no present fault.
+  // These aren't among subject_kinds(): a revert or a failover is news for subscribers, but no
+  // present fault.
   if (subject.kind().builtin_name() == "Guard") return check_guard(view, subject);
+  if (subject.kind().builtin_name() == "VolumeMove") return check_failover(view, subject);
   if (subject.kind().builtin_name() == "StandingGuard") return check_standing_guard(subject);
   // The garbage collector deletes the parts of a workload that is gone.
   if (whole_kind(subject) && (!subject.terminating() || owner_of(view, subject))) return {};

@@ -53,6 +53,8 @@ enum class Reason : uint8_t {
   kCallsFailing,       // of the workload that makes the calls
   kVolumeAtRisk,       // of a claim in a pool
   kStandbyAtRisk,      // of the claim whose name the VolumeStandby has
+  kFailoverNeeded,     // of that claim too
+  kFailedOver,         // of an automatic VolumeMove, only for the controller of Problems
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
   kPortConflict,  // of a node, an Ingress or a Gateway

@@ -90,6 +90,7 @@ Health health_of(View& view, const Object& subject, std::string_view reason, int
     return proven_if(condition_in(subject.as<core::v1::Node>()->status(), "Ready", "True"));
   if (kind == "Subscription") return proven_if(subject.field("status.state") == "Active");
   if (reason == name_of(Reason::kStandbyAtRisk)) return health_of_standby(view, subject);
+  if (reason == name_of(Reason::kFailoverNeeded)) return health_of_source(view, subject);
   // For the remaining reasons, the end of the finding is the proof: a new certificate, a backup.
   if (reason != name_of(Reason::kNoBackends) && reason != name_of(Reason::kNotServed))
     return Health::kProven;

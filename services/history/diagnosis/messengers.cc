@@ -56,8 +56,6 @@ Verdict check_standing_guard(const Object& standing) {
 }
 
 Verdict check_guard(View& view, const Object& guard) {
-  // Alertmanager by default waits 30 s before it passes an alert on.
-  constexpr int64_t kReportSeconds = 60;
   const auto* status = guard.as<guards::v1::Guard>()->status();
   if (status == nullptr) return {};
   const std::string_view state = text_of(status->state()), reason = text_of(status->reason());

@@ -59,6 +59,8 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Calls fail",
                                                 "At risk",
                                                 "Standby at risk",
+                                                "Failover needed",
+                                                "Failed over",
                                                 "Reverted",
                                                 "Failed",
                                                 "Port conflict",

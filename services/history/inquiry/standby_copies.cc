@@ -5,7 +5,10 @@
 #include <algorithm>
 
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/lookup.h"
+#include "services/common/kinds/nodes/conditions.h"
+#include "services/common/kinds/storage/old_files.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/people.h"
 
@@ -23,6 +26,21 @@ bool is_node_down(const Object& node) {
   const auto* status = node.as<core::v1::Node>()->status();
   return status_of_condition(status, "Ready") != "True" ||
          status_of_condition(status, "MachineUnreachable") == "True";
+}
+
+std::optional<int64_t> pool_failure_of(const Object& node) {
+  const auto* status = node ? node.as<core::v1::Node>()->status() : nullptr;
+  for (const auto* one : Elements(get(status, &core::v1::NodeStatus::conditions))) {
+    if (text_of(one->type()) == nodes::kPoolCondition && text_of(one->status()) == "True" &&
+        text_of(one->reason()) == nodes::kPoolUnusable)
+      return one->last_transition_time().value_or(0);
+  }
+  return std::nullopt;
+}
+
+bool fails_over_by_itself(const standbys::Standby& standby) {
+  const standbys::Automatic state = standby.state.automatic.state;
+  return state == standbys::Automatic::kArmed || state == standbys::Automatic::kDue;
 }
 
 std::string age_of_copy(const standbys::State& state, int64_t now_ns) {
@@ -43,9 +61,20 @@ std::string standby_sentence(const standbys::Standby& standby, int64_t now_ns) {
                      age_of_copy(standby.state, now_ns));
 }
 
-std::string failover_advice(std::string_view node) {
-  return fmt::format(
-      "`kubus node failover {}` switches to the standbys, and loses the later writes", node);
+std::string failover_advice(std::string_view node, bool needs_force) {
+  return fmt::format("`{}` switches to the standbys, and loses the later writes",
+                     failover_command(node, needs_force));
+}
+
+std::string failover_command(std::string_view node, bool needs_force) {
+  return fmt::format("kubus node failover {}{}", node, needs_force ? " --force" : "");
+}
+
+std::string clone_command(const moves::Move& failover, std::string_view ns) {
+  const std::string claim = failover.volumes.empty() ? "" : failover.volumes.front().claim;
+  return fmt::format("kubus volume clone {} {}lost --at {} -n {}", claim,
+                     snapshots::name_prefix(claim),
+                     standbys::name_of_old_files(claim, failover.standby, true), ns);
 }
 
 }  // namespace kubus::inquiry

@@ -142,6 +142,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   // Such a claim works, and no revert would change its files.
   if (out.finding && out.finding->reason == Reason::kVolumeAtRisk) out.finding.reset();
   if (out.finding && out.finding->reason == Reason::kStandbyAtRisk) out.finding.reset();
+  // No revert brings a machine or a disk back.
+  if (out.finding && out.finding->reason == Reason::kFailoverNeeded) out.finding.reset();
   // Such a node works too.
   if (out.finding && out.finding->reason == Reason::kNodeCloned) out.finding.reset();
   // No revert of a site frees its port.

@@ -142,6 +142,8 @@ bool needs_real_agents(std::string_view reason) {
   return reason == diagnosis::name_of(Reason::kNotServed) ||
          reason == diagnosis::name_of(Reason::kCallsFailing) ||
          reason == diagnosis::name_of(Reason::kStandbyAtRisk) ||
+         reason == diagnosis::name_of(Reason::kFailoverNeeded) ||
+         reason == diagnosis::name_of(Reason::kFailedOver) ||
          reason == diagnosis::name_of(Reason::kNotDelivering) ||
          reason == diagnosis::name_of(Reason::kRestarted) ||
          std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;

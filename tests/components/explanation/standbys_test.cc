@@ -43,6 +43,14 @@ class WhyStandby : public Why {
                   fmt::format(R"({{"status":{{"phase":"{}","copyTime":"{}"}}}})", phase, now()),
                   "status", "controllers"));
   }
+  void enter_automatic(const char* state, const char* reason) {
+    done(w_.patch(
+        "volumestandbys", "default", "data",
+        fmt::format(
+            R"({{"status":{{"automatic":"{}","automaticMessage":"{}","automaticTime":"{}"}}}})",
+            state, reason, now()),
+        "status", "controllers"));
+  }
   std::string losses(const std::vector<inquiry::ProposedWrite>& writes) {
     UserSource source(w_, "ann");
     const auto found = inquiry::data_losses(source, writes);
@@ -76,6 +84,32 @@ TEST_F(WhyStandby, NamesTheAgeAndForADeadSourceTheCommand) {
   enter("Copying");
   why("ann", source_);
   EXPECT_THAT(text_, testing::AllOf(HasSubstr("only copy"), Not(HasSubstr("failover"))));
+}
+
+TEST_F(WhyStandby, AdvisesACommandOnlyIfNoFailoverHappensByItself) {
+  set_ready("n1", "Unknown");
+  enter("Behind");
+  enter_automatic("Armed", "");
+  for (const ObjectKey& about : {claim_, standby_, source_}) {
+    EXPECT_THAT(why("ann", about).way_back.advice, HasSubstr("take over by themselves"));
+    EXPECT_THAT(text_, Not(HasSubstr("kubus node failover")));
+  }
+  for (const char* state : {"Due", "Suspended"}) {
+    enter_automatic(state, "no room");
+    wait(20);
+    const Explanation answer = why("ann", claim_);
+    EXPECT_EQ(answer.reason, "FailoverNeeded") << text_;
+    EXPECT_THAT(answer.standbys, testing::ElementsAre(HasSubstr(state + std::string(": no room"))));
+    EXPECT_THAT(answer.way_back.advice, HasSubstr("`kubus node failover n1`"));
+  }
+}
+
+TEST_F(WhyStandby, ADeadPoolNeedsAForcedFailover) {
+  done(w_.patch("nodes", "", "n1", R"({"status":{"conditions":[{"type":"Ready","status":"True"},
+    {"type":"PoolProblem","status":"True","reason":"KubeletPoolUnusable"}]}})",
+                "status"));
+  for (const ObjectKey& about : {claim_, source_})
+    EXPECT_THAT(why("ann", about).way_back.advice, HasSubstr("`kubus node failover n1 --force`"));
 }
 
 TEST_F(WhyStandby, APodThatAwaitsItsConfirmationBlamesNoChange) {

@@ -7,6 +7,7 @@
 
 #include "schemas/lib/base/check.h"
 #include "services/common/kinds/backups/restores.h"
+#include "services/common/kinds/storage/old_files.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -331,18 +332,17 @@ void StandbySource::send_round() {
 
 // After a planned switch, the files have nothing that the standby lacks, so they may be pruned.
 void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
-  constexpr size_t kUniqueDigits = 8;
   supersede();
   if (!disk_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
   // They write until the kill takes effect.
   if (!edges_.containers_of(record_).empty())
     return retry({Code::kUnavailable, "pvc/" + left.front().claim + " is still in use"});
-  auto named = [&](const char* word) {
-    return snapshots::name_prefix(left.front().claim) + word + record_.uid.substr(0, kUniqueDigits);
+  auto named = [&](bool has_lost_writes) {
+    return standbys::name_of_old_files(left.front().claim, record_.uid, has_lost_writes);
   };
   SnapshotRecord snapshot{.id = record_.uid,
                           .ns = record_.ns,
-                          .name = named("switched-"),
+                          .name = named(false),
                           .note = "before the switch to " + record_.peer,
                           .reason = snapshots::Reason::kRelease,
                           .has_left = true};
@@ -354,7 +354,7 @@ void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
     if (is_fenced && !mark->by_standby)
       return retry({Code::kUnavailable, "volumemove/" + mark->move + " has the old files"});
     if (!is_fenced || !mark->verified) {
-      snapshot.name = named("aside-");
+      snapshot.name = named(true);
       snapshot.reason = snapshots::Reason::kSetAside;
       snapshot.note = "with the writes that the failover to " + record_.peer + " has lost";
     }

@@ -72,9 +72,10 @@ inline bool is_outage(std::string_view kind, std::string_view reason, std::strin
          (reason == "NodeLost" && kind == "Node");
 }
 
-// Returns whether it is an outage, or visitors get errors.
+// Returns whether it is an outage, visitors get errors, or a failover is needed or has lost writes.
 inline bool is_critical(std::string_view kind, std::string_view reason, std::string_view impact) {
   return is_outage(kind, reason, impact) || reason == "RequestsFailing" || reason == "NotServed" ||
+         reason == "FailoverNeeded" || reason == "FailedOver" ||
          (reason == "PortConflict" && kind != "Node") || (reason == "Restarted" && kind == "Node");
 }
 

@@ -301,8 +301,8 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
   // These messages end with a command, or with the remedy.
   using enum diagnosis::Reason;
-  const auto kWhole = {kStandbyAtRisk, kCertificateFailed, kHostConflict,
-                       kNotServed,     kPodsRefused,       kNotDelivering};
+  const auto kWhole = {kStandbyAtRisk, kFailoverNeeded, kCertificateFailed, kHostConflict,
+                       kNotServed,     kPodsRefused,    kNotDelivering};
   bool uncut = e.fault != Fault::kNone || std::ranges::any_of(kWhole, [&](diagnosis::Reason one) {
                  return e.reason == name_of(one);
                });

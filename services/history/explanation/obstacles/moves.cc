@@ -6,6 +6,7 @@
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/standby_copies.h"
 
 namespace kubus::explanation {
 namespace {
@@ -15,10 +16,12 @@ Repair blame_move(Reader& reader, const Object& object, Explanation* out) {
   out->message = fmt::format("volumemove/{}: {}", object.name(), move.message);
   out->evidence = "The status of the move records it.";
   if (move.failover && move.phase == moves::kSucceeded) {
-    return {.by_hand = fmt::format("none; when {} is back, `kubus get localsnapshots -n {}` lists "
-                                   "its files with the lost writes as SetAside",
-                                   move.source, object.ns())};
+    return {.by_hand =
+                fmt::format("none; when {} is back, `{}` opens its files with the lost writes",
+                            move.source, inquiry::clone_command(move, object.ns()))};
   }
+  if (move.failover && move.failover->is_automatic && move.has_ended())
+    return {.by_hand = "remove the obstacle; the cluster tries again while the failover is due"};
   if (move.failover && move.has_ended())
     return {.by_hand = fmt::format("remove the obstacle, and run `kubus node failover {}` again",
                                    move.failover->node)};

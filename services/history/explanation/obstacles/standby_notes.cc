@@ -24,25 +24,60 @@ std::set<std::string> claims_behind(Reader& reader, const ObjectKey& key) {
   return out;
 }
 
-bool is_known_to_be_down(Reader& reader, const std::string& node) {
-  const auto found = inquiry::read_objects(reader, {&schema::builtin_kind("", "nodes"), "", {node}},
-                                           "", "", reader.options().at);
-  return found ? inquiry::is_node_down(found->front()) : found.error().code == Code::kNotFound;
+// A source that is down, can't use its pool, or has lost its lease.
+struct LostSource {
+  std::string node = {};
+  bool is_ready = false;
+  bool needs_person = false, is_due = false;  // for some claim
+};
+
+void note_lost_source(Reader& reader, const standbys::Standby& standby, LostSource* lost) {
+  if (!standby.state.has_copy() || (!lost->node.empty() && lost->node != standby.source)) return;
+  const auto found =
+      inquiry::read_objects(reader, {&schema::builtin_kind("", "nodes"), "", {standby.source}}, "",
+                            "", reader.options().at);
+  const bool is_down =
+      found ? inquiry::is_node_down(found->front()) : found.error().code == Code::kNotFound;
+  const bool is_due = standby.state.automatic.state == standbys::Automatic::kDue;
+  if (!is_down && !is_due && !(found && inquiry::pool_failure_of(found->front()))) return;
+  lost->node = standby.source;
+  lost->is_ready = found && !is_down;
+  lost->needs_person |= !inquiry::fails_over_by_itself(standby);
+  lost->is_due |= is_due;
 }
 
-void advise_failover(const std::string& node, Explanation* out) {
+std::string failover_way(const LostSource& lost) {
+  const std::string command = inquiry::failover_advice(lost.node, lost.is_ready);
+  if (!lost.needs_person && lost.is_due)
+    return "the failover is due, and happens by itself. If it stays blocked, " + command;
+  const std::string condition = lost.is_ready ? "if the pool of " + lost.node + " stays unusable, "
+                                              : "if " + lost.node + " stays down, ";
+  if (lost.needs_person) return condition + command;
+  return fmt::format(
+      "{}the standbys take over by themselves, which loses up to {} seconds of writes", condition,
+      standbys::kLeaseSeconds);
+}
+
+void advise_failover(const LostSource& lost, Explanation* out) {
   // A claim stays Bound on a dead machine.
-  if (out->state == Explanation::State::kHealthy) {
+  if (out->state == Explanation::State::kHealthy && !lost.is_ready) {
     out->state = Explanation::State::kProblem;
     out->reason = name_of(diagnosis::Reason::kNodeLost);
-    out->summary = fmt::format("The claim's node {} is down", node);
+    out->summary = fmt::format("The claim's node {} is down", lost.node);
     out->fault = Fault::kMachine;
     out->last_change.reset();
   }
-  std::string advice = fmt::format("if {} stays down, {}", node, inquiry::failover_advice(node));
+  std::string advice = failover_way(lost);
   if (!out->only_copies.empty() && !out->way_back.advice.empty())
     advice += ". For the other claims, " + out->way_back.advice;
   out->way_back.advice = std::move(advice);
+}
+
+// Returns ". Its automatic failover is Suspended: REASON"; "" for a manual standby.
+std::string automatic_remark(const standbys::AutomaticState& automatic) {
+  if (automatic.state == standbys::Automatic::kOff) return "";
+  return fmt::format(". Its automatic failover is {}{}{}", name_of(automatic.state),
+                     automatic.message.empty() ? "" : ": ", automatic.message);
 }
 
 }  // namespace
@@ -53,7 +88,7 @@ void note_standbys(Reader& reader, Explanation* out) {
   const auto all = inquiry::read_standbys(reader.source(), out->subject.ns, reader.options().at);
   if (!all || all->empty()) return;
   const std::set<std::string> claims = claims_behind(reader, out->subject);
-  std::string lost;
+  LostSource lost;
   for (const Object& object : *all) {
     const standbys::Standby standby(object);
     std::set<std::string> names{std::string(object.name())};
@@ -69,20 +104,23 @@ void note_standbys(Reader& reader, Explanation* out) {
     for (const std::string& remark : {standby.state.message, standby.state.obstacle}) {
       if (!remark.empty() && remark != out->message) text += "; " + remark;
     }
-    out->standbys.push_back(text + ".");
+    out->standbys.push_back(text + automatic_remark(standby.state.automatic) + ".");
     if (is_own && standby.state.phase == standbys::Phase::kAhead)
       out->way_back.advice = standbys::choice_of_copies(object.key(), standby.source);
-    if (is_own && lost.empty() && standby.state.has_copy() &&
-        is_known_to_be_down(reader, standby.source))
-      lost = standby.source;
+    if (is_own) note_lost_source(reader, standby, &lost);
   }
-  if (!lost.empty()) advise_failover(lost, out);
+  if (!lost.node.empty()) advise_failover(lost, out);
 }
 
 std::optional<Repair> find_standby_cause(const diagnosis::Finding& finding, Explanation* out) {
   if (finding.reason == diagnosis::Reason::kStandbyAtRisk) {
     out->evidence = "The status of the VolumeStandby records it.";
     return Repair{.by_hand = "do what the message says; the copies then continue by themselves"};
+  }
+  if (finding.reason == diagnosis::Reason::kFailoverNeeded) {
+    out->fault = Fault::kMachine;
+    out->evidence = "The statuses of the VolumeStandby and its source record it.";
+    return Repair{};  // note_standbys() adds it
   }
   if (!finding.report.has(diagnosis::Topic::kStaleFiles)) return {};
   out->fault = Fault::kMachine;
