@@ -11,6 +11,7 @@
 #include "services/common/kinds/pods/eviction.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/data_loss.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/only_copies.h"
@@ -19,6 +20,8 @@
 
 namespace kubus::rehearsal {
 namespace {
+
+using ClaimStandbys = std::vector<inquiry::ClaimStandby>;
 
 constexpr const char* kControlPlaneRole = "node-role.kubernetes.io/control-plane";
 // After that many refusals, the fork runs to rest for a last attempt.
@@ -152,15 +155,16 @@ Result<bool> rehearse_moves(Trial& trial, const plan::Question& question) {
   return true;
 }
 
-void note_control_plane(Trial& trial, const std::string& node) {
+// Returns whether the control plane works without the node.
+bool note_control_plane(Trial& trial, const std::string& node) {
   std::vector<Object> members =
       trial.list(schema::builtin_kind("", "nodes"), "", kControlPlaneRole);
-  if (std::ranges::count(members, node, &Object::name) == 0) return;
+  if (std::ranges::count(members, node, &Object::name) == 0) return true;
   auto left = static_cast<size_t>(std::ranges::count_if(members, [&](const Object& member) {
     return member.name() != node &&
            diagnosis::condition_in(member.as<core::v1::Node>()->status(), "Ready", "True");
   }));
-  if (2 * left > members.size()) return;
+  if (2 * left > members.size()) return true;
   ObjectKey key = key_of_node(node);
   std::string role = members.size() == 1 ? "carries the only store"
                                          : "is needed for the majority of the control plane";
@@ -172,9 +176,40 @@ void note_control_plane(Trial& trial, const std::string& node) {
       {"ControlPlane",
        {},
        "the loss of the control plane. The other consequences assume that it still works."});
+  return false;
 }
 
-Status note_claims_on(Trial& trial, const std::string& node) {
+// For a claim on the lost node whose standby has a copy.
+void note_failover(Trial& trial, const inquiry::OnlyCopy& copy, const standbys::Standby& standby,
+                   bool has_control_plane) {
+  const std::string claim = trial.name(copy.claim) + " is on " + standby.source;
+  if (has_control_plane && inquiry::fails_over_by_itself(standby)) {
+    trial.note(
+        "FailsOver", Level::kWarning, copy.claim,
+        fmt::format("{0}. It {1} fail over to {2} by itself within about 30 seconds, and lose "
+                    "up to {3} seconds of writes. If {4} is only cut off from {2} and from "
+                    "the control plane, its Pods there stop answering.",
+                    claim, kWould, standby.target, standbys::kLeaseSeconds, standby.source));
+    return;
+  }
+  std::string text = claim + ". " + copy.standby;
+  const standbys::AutomaticState& automatic = standby.state.automatic;
+  if (!has_control_plane) {
+    text +=
+        ". No failover runs without the control plane, so first recover that, or restore it "
+        "from a backup. Then ";
+  } else if (automatic.state != standbys::Automatic::kOff) {
+    text += fmt::format(". Its automatic failover is {} ({}); ", name_of(automatic.state),
+                        printable(automatic.message));
+  } else {
+    text += "; ";
+  }
+  trial.note("FailoverNeeded", Level::kWarning, copy.claim,
+             text + inquiry::failover_advice(standby.source) + ".");
+}
+
+Status note_claims_on(Trial& trial, const std::string& node, const ClaimStandbys& pairs,
+                      bool has_control_plane) {
   auto copies = inquiry::only_copies_on(trial.user(), node);
   if (!copies && copies.error().code != Code::kForbidden) return copies.error();
   if (!copies) {
@@ -183,10 +218,9 @@ Status note_claims_on(Trial& trial, const std::string& node) {
     return {};
   }
   for (const inquiry::OnlyCopy& copy : *copies) {
-    if (!copy.standby.empty()) {
-      trial.note("FailoverNeeded", Level::kWarning, copy.claim,
-                 fmt::format("{} is on {}. {}; {}.", trial.name(copy.claim), node, copy.standby,
-                             inquiry::failover_advice(node)));
+    const auto* standby = inquiry::find_standby_copy(pairs, copy.claim);
+    if (!copy.standby.empty() && standby != nullptr) {
+      note_failover(trial, copy, *standby, has_control_plane);
       continue;
     }
     trial.note("OnlyCopyLost", Level::kWarning, copy.claim,
@@ -196,7 +230,7 @@ Status note_claims_on(Trial& trial, const std::string& node) {
   return {};
 }
 
-void note_standbys_on(Trial& trial, const std::string& node) {
+void note_standbys_on(Trial& trial, const std::string& node, bool has_control_plane) {
   for (const Object& object : trial.list(standbys::kind(), "")) {
     const standbys::Standby standby(object);
     if (standby.target != node || !standby.state.has_copy()) continue;
@@ -206,6 +240,14 @@ void note_standbys_on(Trial& trial, const std::string& node) {
       trial.note("OnlyCopyLost", Level::kWarning, object.key(), loss.text() + ".");
       continue;
     }
+    if (!has_control_plane && inquiry::fails_over_by_itself(standby)) {
+      trial.note("LeaseEnds", Level::kProblem, object.key(),
+                 fmt::format("{}: {} {} reach neither its standby nor a majority of the control "
+                             "plane. So the Pods of these claims {} stop answering within {} "
+                             "seconds, until root overrules that.",
+                             trial.name(object.key()), standby.source, kWould, kWould,
+                             standbys::kLeaseSeconds));
+    }
     trial.note(
         "StandbyLost", Level::kInfo, object.key(),
         fmt::format(
@@ -213,6 +255,24 @@ void note_standbys_on(Trial& trial, const std::string& node) {
             trial.name(object.key()), kWould,
             inquiry::age_of_copy(standby.state, trial.user().now_ns()), standby.source));
   }
+}
+
+// The fork has no leases. So this creates the moves of the controller of standbys, at the time when
+// the leases would have ended. A move that fails leaves the Pods on the lost node, as it would.
+Status rehearse_failovers(Trial& trial, const std::string& node, ClaimStandbys pairs) {
+  std::erase_if(pairs, [&](const inquiry::ClaimStandby& one) {
+    return one.source != node || one.volumes.empty() || !inquiry::fails_over_by_itself(one);
+  });
+  if (pairs.empty()) return {};
+  if (Status ran = trial.fork.run_for(std::chrono::seconds(standbys::kLeaseSeconds)); !ran)
+    return ran;
+  for (const inquiry::ClaimStandby& one : pairs) {
+    auto request = kit::create_request(moves::kind(), one.key.ns,
+                                       moves::new_failover(one.volumes.front().claim, {node}), {});
+    auto answer = request ? trial.fork.admin().call(*std::move(request)) : request.error();
+    if (!answer) return answer.error();
+  }
+  return {};
 }
 
 }  // namespace
@@ -250,13 +310,18 @@ Status lose_node(Trial& trial, const std::string& node) {
     if (!permitted && permitted.error().code == Code::kForbidden)
       return refuse_or_fail(trial, pod.key(), permitted.error());
   }
-  note_control_plane(trial, node);
-  note_standbys_on(trial, node);
-  if (Status noted = note_claims_on(trial, node); !noted) return noted;
+  const bool has_control_plane = note_control_plane(trial, node);
+  const std::vector<Object> objects = trial.list(standbys::kind(), "");
+  const ClaimStandbys pairs(objects.begin(), objects.end());
+  note_standbys_on(trial, node, has_control_plane);
+  if (Status noted = note_claims_on(trial, node, pairs, has_control_plane); !noted) return noted;
   std::vector<Object> slices =
       trial.list(schema::builtin_kind("discovery.k8s.io", "endpointslices"), "");
   trial.record.lose(node, slices, trial.fork.admin().now_ns());
   if (Status lost = trial.fork.lose(node); !lost) return lost;
+  if (has_control_plane) {
+    if (Status moved = rehearse_failovers(trial, node, pairs); !moved) return moved;
+  }
   return trial.fork.run_to_rest();
 }
 

@@ -55,6 +55,7 @@ expect "from b to a" as ops node switchover b
 expect second rows
 started plain 1
 eventually 90 "a b Current" standby
+expect "No failover runs without the control plane" said plan lose a
 expect "from a to b" as ops drain a --volumes --ignore-daemonsets
 admin uncordon a >/dev/null
 eventually 90 "b a Current" standby
