@@ -9,6 +9,7 @@ from enum import Enum
 from pathlib import Path
 from typing import Any
 
+import copies
 import sites
 from database import CLAIM, IMAGE, POD, READ_ROWS, WORKLOAD, Writer, manifests, query
 from lab import DAY, HERE, Failure, Lab, Machine, Result, wait_for
@@ -35,6 +36,7 @@ class Storage(Enum):
     PLAIN = ""
     POOLS = " --pools"
     STANDBYS = " --standbys"
+    AUTOMATIC = " --automatic"
 
 
 @dataclass(frozen=True)
@@ -60,7 +62,8 @@ class Snapshot:
 class Cluster:
     def __init__(self, lab: Lab, image: Path, days: list[int], shape: Shape, storage: Storage):
         self.lab, self.shape = lab, shape
-        self.has_pools, self.has_standby = storage != Storage.PLAIN, storage == Storage.STANDBYS
+        self.has_pools, self.has_standby = storage != Storage.PLAIN, storage in (Storage.STANDBYS, Storage.AUTOMATIC)
+        self.is_automatic = storage == Storage.AUTOMATIC
         self.has_restored = False
         self.node_options = ["--ingress", "on", *(["--pool", "2Gi"] if self.has_pools else [])]
         self.snapshots: list[Snapshot] = []
@@ -137,6 +140,8 @@ class Cluster:
         self.add_members(f"--api-address {API_ADDRESS}")
         if self.shape == Shape.WITH_WORKER:
             self.add_worker()
+            if self.is_automatic:  # it is refused on the only member
+                self.add_worker()
         self.import_images()
         self.kubus(f"subscribe problems -A --slack {CHAT} --test")
         if "--heartbeat" in self.help:
@@ -145,7 +150,7 @@ class Cluster:
             self.first.run("kubectl", "create", "namespace", namespace)
             self.kubus(f"apply -f - -n {namespace}", stdin=text)
         if self.has_standby:
-            self.kubus(f"annotate pvc {CLAIM} -n shop kubus.io/standby=true")
+            self.kubus(f"annotate pvc {CLAIM} -n shop kubus.io/standby={'automatic' if self.is_automatic else 'true'}")
         if self.has_standby and not self.joined:
             self.check_rows()
             self.add_worker()
@@ -214,8 +219,9 @@ class Cluster:
             self.up(machine, "--wait", "120")
 
     def stop(self, machines: list[Machine]) -> None:
+        """Nothing is switched to a standby that is about to stop too."""
         for machine in reversed(machines):
-            self.down(machine)
+            self.down(machine, *["--move-timeout=0"] * self.is_automatic)
 
     def pass_days(self) -> None:
         """The cluster must be stopped: programs read the clock's offset at their start."""
@@ -262,10 +268,32 @@ class Cluster:
             raise Failure(f"outcome 4: the application accepts no row: {self.writer.error}\n{self.kubus('why -A', check=False).text}")
         return frozenset(map(int, wait_for("outcome 4: the application doesn't answer", lambda: query(self.first.address, READ_ROWS))))
 
+    def automatic_failovers(self) -> list[Any]:
+        moves = self.get("volumemoves -n shop")["items"] if self.is_automatic else []
+        return [move for move in moves if move["spec"].get("failover", {}).get("automatic") and move["status"].get("phase") == "Succeeded"]
+
+    def is_armed(self) -> bool:
+        return self.is_automatic and self.get(f"volumestandby {CLAIM} -n shop")["status"].get("automatic") == "Armed"
+
+    def await_automatic_failover(self) -> None:
+        wait_for("outcome 10: no automatic failover succeeds", self.automatic_failovers, 60)
+
+    def accept_automatic_failovers(self) -> None:
+        """Judges outcome 10, and permits the loss of a lease's rows. It deletes each move, which would block the next failover for ten minutes."""
+        for move in self.automatic_failovers():
+            source, copied = move["status"]["source"], copies.seconds(move["status"]["copy"]["time"])
+            if not any(machine.name == source and machine.last_accident >= copied for machine in self.lab.machines):
+                raise Failure(f"outcome 10: a failover has left {source}, which had no accident: {move}")
+            # The copy's time is rounded down.
+            self.writer.excused |= {row for when, row in self.writer.acknowledged if copied <= when < copied + copies.LEASE_SECONDS + 1}
+            print(f"    an automatic failover has left {source}", flush=True)
+            self.kubus(f"delete volumemove {move['metadata']['name']} -n shop")
+
     def check_rows(self) -> None:
         """Judges outcome 1, and the first half of outcome 4."""
-        required = self.writer.required()
-        if missing := required - self.rows():
+        required, rows = self.writer.required(), self.rows()
+        self.accept_automatic_failovers()
+        if missing := required - rows - self.writer.excused:
             raise Failure(f"outcome 1: {len(missing)} of {len(required)} rows are missing, from {min(missing)} to {max(missing)}")
         wait_for("outcome 4: the database isn't ready", lambda: self.kubus(f"exec {POD} -n shop -- true", quiet=True))
         self.volume = (self.get(f"pvc {CLAIM} -n shop")["spec"]["volumeName"], self.get(f"pod {POD} -n shop")["spec"]["nodeName"])

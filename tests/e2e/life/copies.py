@@ -4,11 +4,17 @@ import json
 from datetime import datetime
 from typing import Any
 
-from database import Writer
-from lab import Failure, Machine
+import sites
+from database import CLAIM, IMAGE, PRINT_ROWS, Writer
+from lab import Failure, Machine, wait_for
 
 ROUND_SECONDS, CURRENT_SECONDS = 10, 30
+LEASED_ROUND_SECONDS, LEASE_SECONDS = 5, 15
 Json = dict[str, Any]
+
+
+def seconds(text: str) -> int:
+    return int(datetime.fromisoformat(text).timestamp())
 
 
 def record(machine: Machine, pair: Json) -> Json:
@@ -37,7 +43,7 @@ def accept_failover(writer: Writer, moves: list[Json], pair: Json, acknowledged:
     move = next((move for move in moves if move["status"].get("standby") == pair["metadata"]["uid"] and move["status"]["phase"] == "Succeeded"), None)
     if not move:
         raise Failure(f"outcome 9: the failover has omitted {pair['metadata']['name']}")
-    announced, promoted = (int(datetime.fromisoformat(text).timestamp()) for text in (move["spec"]["failover"]["notBefore"], move["status"]["copy"]["time"]))
+    announced, promoted = seconds(move["spec"]["failover"]["notBefore"]), seconds(move["status"]["copy"]["time"])
     if promoted < max(announced, acknowledged):
         raise Failure(f"outcome 9: the copy is from {promoted}, but the command has announced {announced}, and the standby has acknowledged {acknowledged}")
     writer.accept_loss(writer.required() - {row for when, row in writer.acknowledged if promoted <= when < began})
@@ -46,3 +52,23 @@ def accept_failover(writer: Writer, moves: list[Json], pair: Json, acknowledged:
 
 def set_aside_name(pair: Json) -> str:
     return f"{pair['spec']['volumes'][0]['claim']}-aside-{pair['metadata']['uid'][:8]}"
+
+
+def take_rows_set_aside(admin: Machine, pair: Json) -> frozenset[int]:
+    """Starts PostgreSQL on a clone of the files that a failover has set aside, and returns its rows. Then it deletes the clone and the snapshot."""
+    def kubus(line: str, *words: str, **options: Any) -> str:
+        return admin.run("kubus", "-n", "shop", *line.split(), *words, **options).out
+
+    name = set_aside_name(pair)
+    wait_for("outcome 9: the old files aren't set aside", lambda: kubus(f"get localsnapshot {name} -o jsonpath={{.status.phase}}", quiet=True).strip() == "Ready")
+    kubus(f"volume clone {CLAIM} lost --at {name}")
+    # With this name in the titles of its processes, the census ignores it.
+    start = "chmod 700 /data/postgres; exec /usr/lib/postgresql/*/bin/postgres -D /data/postgres -k /tmp -c cluster_name=clone"
+    pod = sites.template("lost", [], {"image": IMAGE, "command": ["sh", "-c", start], "volumeMounts": [{"name": "data", "mountPath": "/data"}]},
+                         securityContext={"runAsUser": 1000}, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "lost"}}])
+    kubus("apply -f -", stdin=sites.manifest("v1", "Pod", "lost", spec=pod["spec"]))
+    rows = wait_for("outcome 9: the clone doesn't answer", lambda: kubus("exec lost -- sh -c", PRINT_ROWS, quiet=True))
+    volume = kubus("get pvc lost -o jsonpath={.spec.volumeName}")
+    kubus(f"delete pod/lost pvc/lost localsnapshot/{name}")
+    kubus(f"delete pv {volume}")  # it keeps its share of the pool
+    return frozenset(map(int, rows.split()))

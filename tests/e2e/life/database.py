@@ -43,12 +43,12 @@ def build_image() -> Path:
     return archive
 
 
-def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
+def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True, pooled_mib: int = 96) -> str:
     """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added. A claim in a pool needs no recipe."""
     recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/backups.md").read_text(), re.S | re.M)[0]
     size, more = "1Gi", ""
     if pooled:
-        recipe, size, more = "spec:\n  template:\n    metadata:\n", "96Mi", ", storageClassName: snapshots"
+        recipe, size, more = "spec:\n  template:\n    metadata:\n", f"{pooled_mib}Mi", ", storageClassName: snapshots"
     container = {
         "name": "postgres", "image": IMAGE, "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
         "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "PGUSER", "value": "vote"}, {"name": "RELEASE", "value": release},
@@ -74,26 +74,41 @@ def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: boo
 """
 
 
+class Connection:
+    def __init__(self, address: str, port: int, seconds: float):
+        self.socket = socket.create_connection((address, port), timeout=1)
+        self.socket.settimeout(seconds)
+        self.replies = self.socket.makefile("rb")
+
+    def __enter__(self) -> "Connection":
+        self.exchange(b"", b"\0\3\0\0user\0vote\0database\0postgres\0\0")
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.replies.close()
+        self.socket.close()
+
+    def exchange(self, kind: bytes, body: bytes) -> list[str]:
+        self.socket.sendall(kind + struct.pack("!I", len(body) + 4) + body)
+        rows: list[str] = []
+        while len(header := self.replies.read(5)) == 5:
+            content = self.replies.read(struct.unpack("!I", header[1:])[0] - 4)
+            if header[:1] == b"Z":
+                return rows
+            if header[:1] == b"E":
+                raise Failure(content.replace(b"\0", b" ").decode())
+            if header[:1] == b"D":
+                rows.append(content[6:].decode())
+        raise Failure("PostgreSQL closed the connection")
+
+    def query(self, sql: str) -> list[str]:
+        """Returns the first column of the result, once the server has committed the statements."""
+        return self.exchange(b"Q", sql.encode() + b"\0")
+
+
 def query(address: str, sql: str, seconds: float = 5) -> list[str]:
-    """Returns the first column of the result, once the server has committed the statements."""
-    with socket.create_connection((address, NODE_PORT), timeout=1) as connection, connection.makefile("rb") as replies:
-        connection.settimeout(seconds)
-
-        def exchange(kind: bytes, body: bytes) -> list[str]:
-            connection.sendall(kind + struct.pack("!I", len(body) + 4) + body)
-            rows: list[str] = []
-            while len(header := replies.read(5)) == 5:
-                content = replies.read(struct.unpack("!I", header[1:])[0] - 4)
-                if header[:1] == b"Z":
-                    return rows
-                if header[:1] == b"E":
-                    raise Failure(content.replace(b"\0", b" ").decode())
-                if header[:1] == b"D":
-                    rows.append(content[6:].decode())
-            raise Failure("PostgreSQL closed the connection")
-
-        exchange(b"", b"\0\3\0\0user\0vote\0database\0postgres\0\0")
-        return exchange(b"Q", sql.encode() + b"\0")
+    with Connection(address, NODE_PORT, seconds) as connection:
+        return connection.query(sql)
 
 
 class Writer:
@@ -105,6 +120,7 @@ class Writer:
         self.acknowledged: list[tuple[float, int]] = []
         self.lowest: dict[int, int] = {}  # by acknowledged row: the lowest one in the same files
         self.losses: list[tuple[float, frozenset[int]]] = [(0, frozenset())]  # the time of each accepted loss, and the rows that it left
+        self.excused: frozenset[int] = frozenset()  # the rows that automatic failovers may have lost
         threading.Thread(target=self.write, daemon=True).start()
 
     def write(self) -> None:
@@ -121,7 +137,7 @@ class Writer:
         """Returns the rows that the database must have at that time; by default now."""
         until = self.now() if at is None else at
         since, left = [loss for loss in self.losses if loss[0] <= until][-1]
-        return left | {row for when, row in self.acknowledged if since < when < until}
+        return (left | {row for when, row in self.acknowledged if since < when < until}) - self.excused
 
     def accept_loss(self, left: frozenset[int]) -> None:
         """Requires only these rows, and later ones. Each caller must state why outcome 1 permits the loss."""

@@ -92,7 +92,7 @@ class Result:
 class Lab:
     command_seconds = 240
 
-    def __init__(self, work: Path, programs: Path, days_behind: int, transcript: Path):
+    def __init__(self, work: Path, programs: Path, days_behind: int, transcript: Path, in_memory: bool = True):
         self.work, self.programs, self.days_behind = work, programs, days_behind
         self.disk = work / "disk"  # on each machine, its own disk
         self.nas = work / "nas"  # a file server, which each machine mounts at `share`
@@ -100,8 +100,8 @@ class Lab:
         self.machines: list[Machine] = []
         self.began = time.monotonic()
         self.before_power_off: Callable[[Machine], object] = lambda _: None
-        # In memory, so steps don't wait for fsync, and the files end with the test's namespaces.
-        host("mount", "-t", "tmpfs", "-o", "size=12g,mode=755", "life", work)
+        if in_memory:  # so steps don't wait for fsync, and the files end with the test's namespaces
+            host("mount", "-t", "tmpfs", "-o", "size=12g,mode=755", "life", work)
         for folder in (self.disk, self.nas, work / "disks"):
             folder.mkdir()
         host("mount", "-t", "tmpfs", "-o", "size=2g,mode=755", "nas", self.nas)
@@ -153,6 +153,7 @@ class Machine:
         self.drive = Disk(self.disk)
         self.is_on = False
         self.is_started = False  # for the caller that starts Kubus; ends with the power
+        self.last_accident = 0.0  # the time of its last power cut or partition
 
     @property
     def pool(self) -> Path:
@@ -183,6 +184,8 @@ class Machine:
     def set_cable(self, state: str) -> None:
         self.lab.note(f"the cable of {self.name} is {state}")
         host("ip", "link", "set", self.name, state)
+        if state == "down":
+            self.last_accident = self.lab.now()
 
     def power_off(self, synced: bool = False, last_write: Callable[[], object] = lambda: None) -> None:
         """Drops the writes that weren't synced, unless it is the end of a shutdown. The cable goes first, so other machines get no last packets."""
@@ -192,6 +195,7 @@ class Machine:
         self.lab.before_power_off(self)
         last_write()
         if not synced:
+            self.last_accident = self.lab.now()
             self.drive.fail()  # before the processes end, because the end of a container's overlay syncs the disk
         os.kill(self.init, signal.SIGKILL)
         while self.holder.poll() is None:

@@ -24,6 +24,8 @@ def judge(c: Cluster) -> None:
         c.lab.note("the database has its rows")
     if c.has_standby and c.joined and not c.deletion:
         standbys.await_copy(c, now)
+        if c.is_automatic:
+            standbys.await_armed(c)
     c.check_rest()
     c.observers.settle((BLOG,) if c.deletion else SITES, began)
     c.check_heartbeat(began)
@@ -62,6 +64,7 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
         c.observers.stopped = stopped_parts(c, name)
         with stage(f"{len(done)}: {name}"):
             STEPS[name].run(c)
+            c.observers.starved = ""
     c.observers.stopped = frozenset()
     with stage("restore each listed backup"):
         backups.check(c, backups.restorable(c))
@@ -87,12 +90,16 @@ def save_logs(machine: Machine, folder: Path, suffix: str = "") -> None:
 def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path, storage: Storage) -> int:
     # Two days end the keeping of deleted claims' files, and eight days the protection of backups after a restore.
     days = random.Random(f"{seed} days").choices([2, 2, 8], k=sum(name in STEPS_WITH_DAYS for name in names) if names else 3)
+    shape = Shape(seed % 4)
+    if storage == Storage.AUTOMATIC:
+        days = []  # the fence uses the kernel's clock, which can't be set back for one machine
+        shape = Shape.MEMBERS if shape == Shape.SINGLE else shape
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
     lab = Lab(work, programs, sum(days), logs / "commands.log")
     # A power cut drops the logs' last lines too.
     lab.before_power_off = lambda machine: save_logs(machine, logs, f"-until-{lab.elapsed():.0f}s")
-    c = Cluster(lab, image, days, Shape(seed % 4), storage)
+    c = Cluster(lab, image, days, shape, storage)
     done: list[str] = []
     try:
         live(c, seed, len(names) or count, names, done)

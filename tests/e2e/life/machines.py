@@ -41,10 +41,14 @@ def dismiss(c: Cluster, machine: Machine) -> None:
 
 
 def lose(c: Cluster) -> None:
-    """A machine is destroyed. If it had the database, the newest backup replaces that."""
+    """A machine is destroyed. If it had the database, an automatic failover or the newest backup replaces that."""
     machine = c.random.choice(c.joined)
     remove_node = credentials.removal(c, machine, lambda: c.remove_lost(machine.name))
+    fails_over = machine.name == c.volume[1] and c.is_armed()
     c.destroy(machine)
+    if fails_over:
+        c.await_automatic_failover()
+        c.check_rows()
     c.observers.settle()
     remove_node()
     c.import_images()  # the machine may have had the only copy

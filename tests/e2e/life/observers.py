@@ -62,7 +62,7 @@ class Observers:
     def __init__(self, lab: Lab, front: Callable[[], Front]):
         self.lab, self.front = lab, front
         self.stopped: frozenset[str] = frozenset()  # see Census
-        self.starved = ""  # the part in a full pool, whose process can live without working
+        self.starved = ""  # the part in a full pool or behind a fence, whose process can live without working
         self.censuses: list[Census] = []
         self.visits: dict[Site, list[Visit]] = {site: [] for site in SITES}
         self.knocks: dict[tuple[str, str, str], Knock] = {}  # the latest by role, machine and target; a breach stays

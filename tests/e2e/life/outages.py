@@ -40,6 +40,8 @@ def cut_majority(c: Cluster) -> tuple[Machine, list[Machine]]:
     """Returns the member that survives, and the others."""
     survivor = busy_machine(c, c.members)
     others = [machine for machine in c.members if machine is not survivor]
+    if c.is_automatic:  # a source that reaches neither its standby nor a majority is fenced
+        c.observers.starved, c.observers.stopped = "database", c.observers.stopped | {"database"}
     for machine in others:
         machine.power_off()
     c.observers.watch(NOTICE_SECONDS)
@@ -80,7 +82,7 @@ def cut_all(c: Cluster) -> None:
 
 
 def long_outage(c: Cluster) -> None:
-    """The database can't move, so the shop fails for long enough to need a report."""
+    """Unless the database fails over, the shop fails for long enough to need a report."""
     machine = restores.volume_machine(c)
     machine.power_off()
     c.observers.watch(REPORTED_SECONDS + NOTICE_SECONDS)

@@ -9,11 +9,9 @@ import credentials
 import moves
 import outages
 import restores
-import sites
-import snapshots
 from cluster import Cluster
 from copies import Json
-from database import CLAIM, IMAGE, POD, PRINT_ROWS
+from database import CLAIM, POD
 from lab import Failure, Machine, host, wait_for
 
 CUT_OFF_ROW = 10**9  # the writer never gets that far
@@ -44,6 +42,17 @@ def await_copy(c: Cluster, since: float) -> None:
     copies.check_equal(read_pair(c))
 
 
+def await_armed(c: Cluster) -> None:
+    def is_armed() -> bool:
+        pair = read_pair(c)
+        expected = "Refused" if not c.is_replicated and c.first.name in (pair["spec"]["source"], pair["spec"]["nodeName"]) else "Armed"
+        if pair["status"].get("automatic") != expected:
+            raise Failure(f"it should be {expected}: {pair['status']}")
+        return True
+
+    wait_for("outcome 10: the automatic failover has the wrong state", is_armed, 60)
+
+
 def switch(c: Cluster) -> None:
     target = standby_machine(c)
     c.kubus(f"volume move {CLAIM} -n shop")
@@ -62,6 +71,15 @@ def switch_and_reboot(c: Cluster) -> None:
     await_copy(c, 1)
     if standby_machine(c) is not source:
         raise Failure(f"outcome 9: {source.name} hasn't become the standby")
+
+
+def reboot_source(c: Cluster) -> None:
+    """The shutdown itself must switch, and lose no row."""
+    source, target = expendable_source(c), standby_machine(c)
+    outages.shut_down(c, source)
+    moves.check_runs_on(c, target)
+    source.power_on()
+    c.start([source])
 
 
 def dead_standby(c: Cluster) -> None:
@@ -83,12 +101,15 @@ def expendable_source(c: Cluster) -> Machine:
     """The administrator and the writer need the first machine."""
     if restores.volume_machine(c) is c.first:
         switch(c)
+    if c.is_automatic:
+        await_armed(c)
     return restores.volume_machine(c)
 
 
 class Failover:
     def __init__(self, c: Cluster):
         self.c, self.source, self.target, self.pair = c, expendable_source(c), standby_machine(c), read_pair(c)
+        self.is_armed = c.is_armed()
         self.old_rows: frozenset[int] = frozenset()  # all that the source has acknowledged
 
     @contextlib.contextmanager
@@ -96,11 +117,14 @@ class Failover:
         c = self.c
         acknowledged = copies.record(self.source, self.pair)["copyTime"]
         yield
-        wait_for("outcome 9: the copy of a silent source stays Current", lambda: read_pair(c)["status"]["phase"] == "Behind", 60)
         self.old_rows |= c.writer.required()
-        began = c.lab.now()
-        c.kubus(f"node failover {self.source.name} --yes --timeout 3m")
-        copies.accept_failover(c.writer, c.get("volumemoves -n shop")["items"], self.pair, acknowledged, began)
+        if self.is_armed:
+            c.await_automatic_failover()
+        else:
+            wait_for("outcome 9: the copy of a silent source stays Current", lambda: read_pair(c)["status"]["phase"] == "Behind", 60)
+            began = c.lab.now()
+            c.kubus(f"node failover {self.source.name} --yes --timeout 3m")
+            copies.accept_failover(c.writer, c.get("volumemoves -n shop")["items"], self.pair, acknowledged, began)
         moves.check_runs_on(c, self.target)
         print(f"    the failover from {self.source.name} to {self.target.name} has lost {len(self.old_rows - c.rows())} rows", flush=True)
 
@@ -109,21 +133,8 @@ class Failover:
             raise Failure(f"outcome 9: the database has run on {self.source.name} after the failover")
 
     def check_set_aside(self) -> None:
-        """Starts PostgreSQL on a clone of the old files."""
-        c, name = self.c, copies.set_aside_name(self.pair)
-        wait_for("outcome 9: the old files aren't set aside", lambda: name in snapshots.ready(c))
-        c.kubus(f"volume clone {CLAIM} lost --at {name} -n shop")
-        # With this name in the titles of its processes, the census ignores it.
-        start = "chmod 700 /data/postgres; exec /usr/lib/postgresql/*/bin/postgres -D /data/postgres -k /tmp -c cluster_name=clone"
-        pod = sites.template("lost", [], {"image": IMAGE, "command": ["sh", "-c", start], "volumeMounts": [{"name": "data", "mountPath": "/data"}]},
-                             securityContext={"runAsUser": 1000}, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "lost"}}])
-        c.apply(sites.manifest("v1", "Pod", "lost", spec=pod["spec"]))
-        rows = wait_for("outcome 9: the clone doesn't answer", lambda: c.first.run("kubus", "exec", "lost", "-n", "shop", "--", "sh", "-c", PRINT_ROWS, quiet=True))
-        if missing := self.old_rows - set(map(int, rows.out.split())):
-            raise Failure(f"outcome 9: {name} lacks {len(missing)} rows, from {min(missing)} to {max(missing)}")
-        volume = c.get("pvc lost -n shop")["spec"]["volumeName"]
-        c.kubus(f"delete pod/lost pvc/lost localsnapshot/{name} -n shop")
-        c.kubus(f"delete pv {volume}")  # it keeps its share of the pool
+        if missing := self.old_rows - copies.take_rows_set_aside(self.c.first, self.pair):
+            raise Failure(f"outcome 9: {copies.set_aside_name(self.pair)} lacks {len(missing)} rows, from {min(missing)} to {max(missing)}")
 
 
 def failover(c: Cluster) -> None:
@@ -144,14 +155,17 @@ def failover(c: Cluster) -> None:
 
 
 def failover_cut_off(c: Cluster) -> None:
-    """The old database goes on, and has a client on its side."""
+    """The old database goes on, and has a client on its side. Under a lease, that client must get no answer."""
     one = Failover(c)
     address = c.get(f"pod {POD} -n shop")["status"]["podIP"]
     with one.after_accident():
         one.source.is_started = False
         one.source.set_cable("down")
-    one.source.run("psql", "-h", address, "-U", "vote", "-c", f"insert into orders values ({CUT_OFF_ROW})", "postgres")
-    one.old_rows |= {CUT_OFF_ROW}
+    insert = ("psql", f"host={address} user=vote dbname=postgres connect_timeout=3", "-c", f"insert into orders values ({CUT_OFF_ROW})")
+    if not one.source.run(*insert, check=not one.is_armed).code:
+        if one.is_armed:
+            raise Failure("outcome 10: the old database acknowledges a row after the failover")
+        one.old_rows |= {CUT_OFF_ROW}
     one.source.set_cable("up")
     c.start([one.source])
     wait_for("outcome 9: the old database doesn't stop", lambda: one.source.run("pgrep", "-x", "postgres", check=False, quiet=True).code, 30)

@@ -144,6 +144,7 @@ STEPS = {
     "convert-cut": Step(snapshots.convert_with_power_cut, lambda c: pooled(c) and not c.scheduled, 3, stops=DATABASE),
     "switch": Step(standbys.switch, copied, 6, stops=DATABASE),
     "switch-and-reboot": Step(standbys.switch_and_reboot, copied, 6, stops=DATABASE),
+    "reboot-source": Step(standbys.reboot_source, lambda c: copied(c) and c.is_automatic and c.is_armed(), 6, stops=DATABASE),
     "dead-standby": Step(standbys.dead_standby, copied, 4, stops=DATABASE),
     "failover": Step(standbys.failover, copied, 6, stops=DATABASE),
     "failover-cut-off": Step(standbys.failover_cut_off, copied, 6, stops=DATABASE),
