@@ -175,15 +175,14 @@ void SourceLease::seek_waiver() {
                    if (reply && reply->is_granted) on_waived();
                  }));
   }
-  if (edges_.ports.clock.now() - entered_at_ < kAskStoreAfter ||
-      std::exchange(search_.asks_store, true))
-    return;
-  ask_store();
+  if (edges_.ports.clock.now() - entered_at_ >= kAskStoreAfter) ask_store();
 }
 
 // A new text makes a new revision, also if `alone` was set. A restore may have hidden a failover
 // from the store, so its waiver counts only if the source has dealt with the last restore.
 void SourceLease::ask_store() {
+  if (search_.other_restore.value_or(record_.restore) != record_.restore) return;
+  if (std::exchange(search_.asks_store, true)) return;
   auto on_error = [this](const std::string& why) {
     search_.asks_store = false;
     if (!std::exchange(search_.has_warned, true))
@@ -192,9 +191,10 @@ void SourceLease::ask_store() {
   };
   auto on_system = [this, on_error](const Result<Object>& system) {
     if (!system && system.error().code != Code::kNotFound) return on_error(system.error().message);
-    if (moves::restore_of(system ? *system : Object()) != record_.restore)
-      return on_error("the cluster was restored, so only the standby knows of a failover");
-    on_waived();
+    const std::string restore = moves::restore_of(system ? *system : Object());
+    if (restore == record_.restore) return on_waived();
+    search_.other_restore = restore;
+    on_error("the cluster was restored, so only the standby knows of a failover");
   };
   write_status({{"alone", edges_.ports.random.uuid()}}, {},
                of_state_.bind([this, on_error, on_system](const Result<Object>& written) {

@@ -58,6 +58,7 @@ class SourceLease {
   struct Search {
     bool has_probed = false, probes = false, asks_standby = false, asks_store = false;
     bool has_warned = false;
+    std::optional<std::string> other_restore = {};  // that the store has
   };
 
   void enter(State state);
