@@ -151,7 +151,7 @@ MUTANTS = [
      "if (move.failover && move.is_active() && move.standby == standby.uid())", "if (false)"),
     ("counts a lease from the end of its round", "agents/kubelet/storage/standbys/source.cc", "failovers", 300,
      "lease_.renew(lease_end);", "(void)lease_end, lease_.renew(lease_.end_for_new_round());"),
-    ("starts a container before its fence", "agents/kubelet/storage/standbys/leases/source_lease.cc", "failovers", 300,
+    ("starts a container before its fence", "agents/kubelet/storage/standbys/source_lease.cc", "failovers", 300,
      "may_run && fences_.is_ready(sandbox);", "may_run || !sandbox.empty();"),
     ("reports a revert that a failover can take back", "agents/kubelet/storage/standbys/standby_agent.cc", "failovers", 300,
      "if (!status && std::ranges::any_of(one.volumes, is_its))", "if (false && std::ranges::any_of(one.volumes, is_its))"),

@@ -71,7 +71,7 @@ void Upkeep::check_cut_off() {
   if (std::exchange(is_cut_off_, now) == now) return;
   ports_.log.warn(
       now ? "this machine gives up its visitors: the lease of a claim has ended, and no "
-            "other machine answers"
+            "other machine answers; `kubus doctor` names the claim"
           : "this machine takes visitors again");
 }
 

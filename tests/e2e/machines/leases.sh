@@ -80,6 +80,7 @@ started=$(date -d "$(admin get pod db-0 -o 'jsonpath={.status.containerStatuses[
 copied=$(admin exec db-0 -- cat /data/rows | tail -n 1)
 last=$(last_acknowledged)
 say "the copy ends at $copied, b has acknowledged until $last, and c has started at $started"
+refuse "the lease of pvc/data in default has ended" on b kubus doctor
 ((last < started)) || fail "two copies have acknowledged writes at once"
 ((last - copied <= 15)) || fail "more than 15 seconds are lost"
 

@@ -1,6 +1,6 @@
 #include "agents/kubelet/storage/standbys/round_tickets.h"
 
-#include "agents/kubelet/storage/standbys/leases/source_lease.h"
+#include "agents/kubelet/storage/standbys/source_lease.h"
 #include "schemas/bus/envelope_generated.h"
 #include "services/common/net/bytestream/tickets.h"
 

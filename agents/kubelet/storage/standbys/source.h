@@ -2,9 +2,9 @@
 // them aside after a switch. Loop thread only.
 #pragma once
 
-#include "agents/kubelet/storage/standbys/leases/source_lease.h"
 #include "agents/kubelet/storage/standbys/rounds.h"
 #include "agents/kubelet/storage/standbys/snapshot_sender.h"
+#include "agents/kubelet/storage/standbys/source_lease.h"
 #include "agents/kubelet/storage/standbys/validity.h"
 
 namespace kubus::kubelet {

@@ -23,6 +23,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/disk_records.h"
+#include "services/common/host/node/lease_ends.h"
 #include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
@@ -245,6 +246,9 @@ std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& co
   std::vector<Check> out{check_processes(layout, config)};
   check_own_system(layout, config, &out);
   out.push_back(check_disk(layout, config));
+  const std::string leases = read_or_empty(agents::lease_ends_file(layout.id()));
+  if (!leases.empty() && lock_owner(layout.lock()) != 0)
+    out.push_back(check_fences(layout, leases, now));
   out.push_back(check_certificates(layout, config, now));
   out.push_back(config.joined() ? check_connection(layout, config, now)
                                 : check_backups(layout, now));

@@ -40,5 +40,20 @@ TEST(CheckDirectory, ReportsADiskOfVolumesThatIsNotMounted) {
   std::filesystem::remove_all(layout.dir);
 }
 
+TEST(CheckFences, NamesTheClaimAndTheFileThatOverrulesIt) {
+  Layout layout{::testing::TempDir() + "doctor-XXXXXX"};
+  ASSERT_NE(::mkdtemp(layout.dir.data()), nullptr);
+  ASSERT_TRUE(make_directories(layout.kubelet() + "/standbys"));
+  ASSERT_TRUE(write_file(layout.kubelet() + "/standbys/u.json",
+                         R"({"name": "data", "namespace": "shop", "peer": "m3"})"));
+  const std::string ends = R"({"u": {"monotonic": 0, "wall": 100000000000}})";
+  EXPECT_THAT(check_fences(layout, ends, 99).problems, testing::IsEmpty());
+  const Check ended = check_fences(layout, ends, 100);
+  ASSERT_EQ(ended.problems.size(), 1U);
+  EXPECT_THAT(ended.problems[0].what, testing::HasSubstr("pvc/data in shop"));
+  EXPECT_THAT(ended.problems[0].remedy, testing::HasSubstr("/standbys/u.valid"));
+  std::filesystem::remove_all(layout.dir);
+}
+
 }  // namespace
 }  // namespace kubus::machine::commands

@@ -8,8 +8,8 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <thread>
 
+#include "agents/kubelet/volumes/open_file.h"
 #include "bus/host/library_lock.h"
 #include "bus/ports/lanes.h"
 #include "schemas/lib/base/lifetime.h"
@@ -40,18 +40,6 @@ std::string fence_commands(const std::optional<agents::LeaseEnd>& end, bus::Inst
   return kLiftFence + fmt::format(kSetFence, std::max(left, kLongestTickMs), rule);
 }
 
-// Moves the calling thread into that network for good.
-Status enter_network(const std::string& path) {
-  if (std::error_code code; std::filesystem::equivalent(path, "/proc/self/ns/net", code))
-    return Error(Code::kInvalid, "the sandbox has the machine's network");
-  const int network = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (network < 0) return errno_error("can't open " + path);
-  const Status out =
-      ::setns(network, CLONE_NEWNET) == 0 ? Status() : errno_error("can't enter " + path);
-  ::close(network);
-  return out;
-}
-
 Status run_nftables(const std::string& commands) {
   const auto lock = bus::lock_library<nft_ctx>();
   const std::unique_ptr<nft_ctx, decltype(&nft_ctx_free)> nft(nft_ctx_new(NFT_CTX_DEFAULT),
@@ -60,6 +48,19 @@ Status run_nftables(const std::string& commands) {
   if (nft_run_cmd_from_buffer(nft.get(), commands.c_str()) == 0) return {};
   const std::string_view error = nft_ctx_get_error_buffer(nft.get());
   return Error(Code::kInvalid, fmt::format("nftables: {}", error.substr(0, error.find('\n'))));
+}
+
+// The calling thread enters the network at that path meanwhile.
+Status run_nftables_in(const std::string& path, const std::string& commands) {
+  constexpr const char* kOwnNetwork = "/proc/self/ns/net";  // of the main thread
+  if (std::error_code code; std::filesystem::equivalent(path, kOwnNetwork, code))
+    return Error(Code::kInvalid, "the sandbox has the machine's network");
+  const OpenFile own(::open(kOwnNetwork, O_RDONLY | O_CLOEXEC));
+  const OpenFile network(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!own || !network || ::setns(network.fd(), CLONE_NEWNET) != 0)
+    return errno_error("can't enter " + path);
+  const Status out = run_nftables(commands);
+  return ::setns(own.fd(), CLONE_NEWNET) == 0 ? out : errno_error("can't leave " + path);
 }
 
 Status write_probe(const std::string& state_dir) {
@@ -111,15 +112,8 @@ class KernelLeases final : public LeaseEdge {
 
  private:
   void apply(const std::string& network, std::optional<agents::LeaseEnd> end, Done done) {
-    auto job = [network, end] {
-      Status out;
-      if (!end && !exists(network)) return out;
-      std::jthread([&] {
-        const bus::Instant now{std::chrono::steady_clock::now().time_since_epoch().count()};
-        out = enter_network(network);
-        if (out) out = run_nftables(fence_commands(end, now));
-      }).join();
-      return out;
+    auto job = [network, lifts = !end, commands = fence_commands(end, ports_.clock.now())] {
+      return lifts && !exists(network) ? Status() : run_nftables_in(network, commands);
     };
     run("fences", job, std::move(done));
   }

@@ -1,4 +1,4 @@
-#include "agents/kubelet/storage/standbys/leases/source_lease.h"
+#include "agents/kubelet/storage/standbys/source_lease.h"
 
 #include <fmt/format.h>
 

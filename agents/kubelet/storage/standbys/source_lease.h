@@ -6,7 +6,7 @@
 #pragma once
 
 #include "agents/kubelet/storage/standbys/leases/pair_call.h"
-#include "agents/kubelet/storage/standbys/leases/pod_fences.h"
+#include "agents/kubelet/storage/standbys/pod_fences.h"
 
 namespace kubus::kubelet {
 

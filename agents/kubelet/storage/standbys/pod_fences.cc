@@ -1,4 +1,4 @@
-#include "agents/kubelet/storage/standbys/leases/pod_fences.h"
+#include "agents/kubelet/storage/standbys/pod_fences.h"
 
 #include <algorithm>
 
