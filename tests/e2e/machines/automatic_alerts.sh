@@ -49,8 +49,8 @@ step "a machine that is cut off gives up its visitors, although its kubelet hang
 kubelet=$(pid_on "$old" kubelet)
 kill -STOP "$kubelet"
 peers="{ ${neighbours[0]}-eth0, ${neighbours[1]}-eth0 }"
-at_switch "add table bridge cut; add chain bridge cut all { type filter hook forward priority 0; }
-  add rule bridge cut all iifname $old-eth0 oifname $peers drop; add rule bridge cut all oifname $old-eth0 iifname $peers drop"
+at_switch "add table bridge cut; add chain bridge cut lose { type filter hook forward priority 0; }
+  add rule bridge cut lose iifname $old-eth0 oifname $peers drop; add rule bridge cut lose oifname $old-eth0 iifname $peers drop"
 on "$old" sh -c "echo lost >$work/$old/kubelet/pool/volumes/$volume/row"
 eventually 30 503 health "$old"
 eventually 10 "[]" holders $front "$old"
