@@ -18,11 +18,12 @@ struct StandbyTextTest : ::testing::Test {
         boost::json::parse(fmt::format(R"({{"metadata":{{"name":"{}"}},{}}})", name, body)));
     return c.store.find({&kind, "shop", name});
   }
-  Object standby(const std::string& name, const char* automatic, const char* reason = "") {
+  Object standby(const std::string& name, const char* automatic, const char* reason = "",
+                 const char* obstacle = "") {
     return put(standbys::kind(), name,
                fmt::format(R"("spec":{{"source":"a","nodeName":"b"}},"status":{{"phase":"Current",)"
-                           R"("automatic":"{}","automaticMessage":"{}"}})",
-                           automatic, reason));
+                           R"("automatic":"{}","automaticMessage":"{}","obstacle":"{}"}})",
+                           automatic, reason, obstacle));
   }
   std::string about_node(const std::vector<Object>& all) {
     TargetContext context{ports, client, "shop", "s", "uid", {}};
@@ -53,15 +54,27 @@ TEST_F(StandbyTextTest, ALostNodeGetsACommandOnlyForClaimsThatNeedOne) {
   const std::string by_itself = ". If it stays down, pvc/data in shop fails over to b by itself";
   for (const char* state : {"Armed", "Due"})
     EXPECT_EQ(about_node({standby("data", state)}), by_itself);
-  EXPECT_EQ(about_node({standby("logs", "Suspended"), standby("data", "Armed")}),
-            by_itself +
-                ". If it stays down, run kubus node failover a. The standby of pvc/logs in shop is "
-                "less than 30 seconds old, and doesn't take over by itself");
+  for (const char* state : {"Suspended", "Armed"}) {
+    EXPECT_EQ(
+        about_node({standby("logs", state, "it waits"), standby("data", "Armed")}),
+        by_itself +
+            ". If it stays down, run kubus node failover a. The standby of pvc/logs in shop is "
+            "less than 30 seconds old (no automatic failover now: it waits)");
+  }
+}
+
+TEST_F(StandbyTextTest, AnObstacleWouldAlsoStopTheCommand) {
+  EXPECT_EQ(
+      details("FailoverNeeded", "Its node is down", standby("data", "Due", "full", "full")),
+      ". Its automatic failover is Due: full. Remove that obstacle, and it fails over by itself");
+  EXPECT_EQ(details("FailoverNeeded", "Its node is down", standby("data", "", "", "full")),
+            ". First remove this obstacle: full. To continue on b with a copy that is less than 30 "
+            "seconds old, run kubus node failover a");
 }
 
 TEST_F(StandbyTextTest, ABlockedFailoverHasItsReasonAndTheCommand) {
-  EXPECT_EQ(details("FailoverNeeded", "Its node is down", standby("data", "Due", "no room")),
-            ". Its automatic failover is Due: no room. To continue on b with a copy that is less "
+  EXPECT_EQ(details("FailoverNeeded", "Its node is down", standby("data", "Due", "it waits")),
+            ". Its automatic failover is Due: it waits. To continue on b with a copy that is less "
             "than 30 seconds old, run kubus node failover a");
   EXPECT_TRUE(details("FailoverNeeded", "Its node can't use its pool", standby("data", ""))
                   .ends_with("run kubus node failover a --force"));
@@ -76,7 +89,7 @@ TEST_F(StandbyTextTest, AFailoverNamesTheClaimsTheLostSecondsAndTheWayToReadThem
     "copy":{"attempt":1,"state":"Verified","time":"2027-01-02T10:00:50Z"}})");
   EXPECT_EQ(details("FailedOver", "", move),
             ". pvc/data, pvc/wal went from a to b. The writes between 2027-01-02T10:00:50Z and "
-            "2027-01-02T10:01:05Z are lost. To read them once a is back with its "
+            "2027-01-02T10:01:06Z are lost. To read them once a is back with its "
             "disk, run kubus volume clone data data-lost --at data-aside-0123abcd -n shop");
 }
 

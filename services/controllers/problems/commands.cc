@@ -1,4 +1,5 @@
 #include "services/controllers/problems/commands.h"
+#include "services/common/kinds/storage/standbys.h"
 
 #include <fmt/format.h>
 
@@ -60,6 +61,15 @@ void read_containers(const PodStatus* status, PodCourse* out) {
     }
   }
   if (!all_run) out->running_since = 0;
+}
+
+// Returns the one node whose shutdown can explain the finding; nullopt: any node's can.
+std::optional<std::string> node_that_excuses(diagnosis::View& view, const Object& subject,
+                                             const diagnosis::Finding& finding) {
+  if (subject.kind().builtin_name() == "Node") return std::string(subject.name());
+  if (finding.reason != diagnosis::Reason::kFailoverNeeded) return std::nullopt;
+  const auto standby = view.find({&standbys::kind(), finding.subject.ns, finding.subject.name});
+  return standby && *standby ? standbys::Standby(*standby).source : "";
 }
 
 }  // namespace
@@ -166,9 +176,9 @@ int64_t Commands::explain(diagnosis::View& view, const Object& subject,
                       .created = diagnosis::creation_of(subject),
                       .is_critical = is_critical};
   if (finding.pod) around.witness = course_of(finding.pod);
+  const std::optional<std::string> own_node = node_that_excuses(view, subject, finding);
   for (const auto& [node, shutdown] : shutdowns_) {
-    if (subject.kind().builtin_name() != "Node" || node == subject.name())
-      around.shutdowns.push_back(shutdown);
+    if (!own_node || node == *own_node) around.shutdowns.push_back(shutdown);
   }
   if (finding.reason == diagnosis::Reason::kRequestsFailing) {
     around.has_stopped_backends = has_stopped_backends(view, subject);

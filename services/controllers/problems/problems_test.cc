@@ -212,6 +212,25 @@ TEST_F(StandbyProblems, ADeadSourceNeedsAPersonIfItsFailoverIsBlockedOrSuspended
   }
 }
 
+TEST_F(StandbyProblems, OnlyTheShutdownOfItsSourceExcusesANeededFailover) {
+  const int64_t now = c.host("test").ports().clock.wall_seconds();
+  auto lull_after_shutdown_of = [&](const char* node) {
+    set_source("Unknown");
+    put("nodes", node, R"("status":{)" + condition("Ready", "Unknown") + "}",
+        fmt::format(R"("annotations":{{"kubus.io/absence":"{}"}},)",
+                    nodes::text_of_absence({true, now, std::nullopt})));
+    enter_automatic("Behind", "Suspended");
+    pass(20);
+    const Object problem = c.store.find(key("problems", "persistentvolumeclaim.data"));
+    return problem ? std::string(problem.annotation("kubus.io/lull").value_or("")) : "no Problem";
+  };
+  EXPECT_EQ(lull_after_shutdown_of("other"), "");
+  set_source("True");
+  enter_automatic("Current", "Armed");
+  pass(10);
+  EXPECT_EQ(lull_after_shutdown_of("a"), "expected");
+}
+
 TEST_F(StandbyProblems, ADeadPoolNeedsAPersonUnlessTheFailoverIsArmed) {
   put("nodes", "a",
       fmt::format(R"("status":{{"conditions":[{{"type":"Ready","status":"True"}},)"

@@ -21,6 +21,13 @@ std::string why_without_lease(const standbys::Standby& standby, const Evidence& 
   return "node " + standby.source + " runs without a lease until a round is quick enough";
 }
 
+// Returns "" if the last automatic failover is long enough ago.
+std::string wait_after_last(const AutomaticFindings& found, int64_t now) {
+  const int64_t next = found.succeeded_at + kBetweenFailoversSeconds;
+  if (now >= next) return "";
+  return "the last automatic failover was recent, so the next waits until " + time_text(next);
+}
+
 // Returns why the failover doesn't begin, although the lease has ended.
 std::string why_not_now(const standbys::Standby& standby, const Evidence& evidence,
                         const AutomaticFindings& found, int64_t now) {
@@ -31,8 +38,7 @@ std::string why_not_now(const standbys::Standby& standby, const Evidence& eviden
   if (may_recover && found.seconds_since_lease < kAwaitLivingSourceSeconds)
     return "node " + standby.source + " still answers, and gets a minute to recover";
   if (!found.obstacle.empty()) return found.obstacle;
-  if (const int64_t next = found.succeeded_at + kBetweenFailoversSeconds; now < next)
-    return "the last automatic failover was recent, so the next waits until " + time_text(next);
+  if (std::string wait = wait_after_last(found, now); !wait.empty()) return wait;
   if (now < found.failed_at + kAfterFailureSeconds)
     return "the last attempt failed: " + found.failure;
   return "";
@@ -48,8 +54,10 @@ AutomaticDecision decide_automatic(const standbys::Standby& standby, const Evide
   const standbys::Lease lease = counts ? evidence.target->lease : standbys::Lease::kNone;
   if (lease == standbys::Lease::kNone)
     return {Automatic::kSuspended, why_without_lease(standby, evidence, found)};
-  if (lease == standbys::Lease::kHeld)
-    return {found.obstacle.empty() ? Automatic::kArmed : Automatic::kSuspended, found.obstacle};
+  if (lease == standbys::Lease::kHeld) {
+    if (!found.obstacle.empty()) return {Automatic::kSuspended, found.obstacle};
+    return {Automatic::kArmed, wait_after_last(found, now)};
+  }
   const std::string why = why_not_now(standby, evidence, found, now);
   return {Automatic::kDue, why.empty() ? "failing over" : why, why.empty()};
 }

@@ -69,6 +69,15 @@ TEST_F(AutomaticFailover, WaitsForRoomAndForTenMinutesAfterTheLastOne) {
   EXPECT_TRUE(decide().fails_over);
 }
 
+TEST_F(AutomaticFailover, AnnouncesTheWaitWhileItIsArmed) {
+  evidence.target = standbys::Report{.lease = standbys::Lease::kHeld};
+  found.succeeded_at = kNow - 599;
+  EXPECT_EQ(decide().state, Automatic::kArmed);
+  EXPECT_THAT(decide().message, HasSubstr("waits until"));
+  found.succeeded_at = kNow - 600;
+  EXPECT_EQ(decide().message, "");
+}
+
 TEST_F(AutomaticFailover, NeverHappensToAManualStandby) {
   standby.is_automatic = false;
   EXPECT_EQ(decide().state, Automatic::kOff);

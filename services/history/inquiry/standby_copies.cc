@@ -39,8 +39,16 @@ std::optional<int64_t> pool_failure_of(const Object& node) {
 }
 
 bool fails_over_by_itself(const standbys::Standby& standby) {
-  const standbys::Automatic state = standby.state.automatic.state;
-  return state == standbys::Automatic::kArmed || state == standbys::Automatic::kDue;
+  const standbys::AutomaticState& automatic = standby.state.automatic;
+  // An Armed one has a message only while the next failover must wait.
+  if (automatic.state == standbys::Automatic::kArmed) return automatic.message.empty();
+  return automatic.state == standbys::Automatic::kDue;
+}
+
+bool is_blocked_by_obstacle(const standbys::Standby& standby) {
+  const standbys::State& state = standby.state;
+  return state.automatic.state == standbys::Automatic::kDue && !state.obstacle.empty() &&
+         state.automatic.message == state.obstacle;
 }
 
 std::string age_of_copy(const standbys::State& state, int64_t now_ns) {

@@ -15,6 +15,8 @@ bool is_node_down(const Object& node);
 std::optional<int64_t> pool_failure_of(const Object& node);
 // Returns whether the loss of the source needs no command, unless the failover gets blocked.
 bool fails_over_by_itself(const standbys::Standby& standby);
+// Returns whether its failover is due, and waits for the end of status.obstacle.
+bool is_blocked_by_obstacle(const standbys::Standby& standby);
 
 // Returns "less than 30 seconds old" or "3 minutes old". There must be a copy.
 std::string age_of_copy(const standbys::State& state, int64_t now_ns);

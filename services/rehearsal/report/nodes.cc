@@ -199,8 +199,8 @@ void note_failover(Trial& trial, const inquiry::OnlyCopy& copy, const standbys::
         ". No failover runs without the control plane, so first recover that, or restore it "
         "from a backup. Then ";
   } else if (automatic.state != standbys::Automatic::kOff) {
-    text += fmt::format(". Its automatic failover is {} ({}); ", name_of(automatic.state),
-                        printable(automatic.message));
+    text += fmt::format(". Its automatic failover is {}, but wouldn't happen now ({}); ",
+                        name_of(automatic.state), printable(automatic.message));
   } else {
     text += "; ";
   }
@@ -240,7 +240,7 @@ void note_standbys_on(Trial& trial, const std::string& node, bool has_control_pl
       trial.note("OnlyCopyLost", Level::kWarning, object.key(), loss.text() + ".");
       continue;
     }
-    if (!has_control_plane && inquiry::fails_over_by_itself(standby)) {
+    if (!has_control_plane && standby.state.automatic.state == standbys::Automatic::kArmed) {
       trial.note("LeaseEnds", Level::kProblem, object.key(),
                  fmt::format("{}: {} {} reach neither its standby nor a majority of the control "
                              "plane. So the Pods of these claims {} stop answering within {} "

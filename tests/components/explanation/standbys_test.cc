@@ -102,6 +102,11 @@ TEST_F(WhyStandby, AdvisesACommandOnlyIfNoFailoverHappensByItself) {
     EXPECT_THAT(answer.standbys, testing::ElementsAre(HasSubstr(state + std::string(": no room"))));
     EXPECT_THAT(answer.way_back.advice, HasSubstr("`kubus node failover n1`"));
   }
+  enter_automatic("Due", "no room");
+  done(w_.patch("volumestandbys", "default", "data", R"({"status":{"obstacle":"no room"}})",
+                "status", "controllers"));
+  EXPECT_THAT(why("ann", claim_).way_back.advice, testing::StartsWith("remove the obstacle"));
+  EXPECT_THAT(text_, Not(HasSubstr("kubus node failover")));
 }
 
 TEST_F(WhyStandby, ADeadPoolNeedsAForcedFailover) {

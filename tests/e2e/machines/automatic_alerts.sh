@@ -63,6 +63,7 @@ lacks "kubus node failover" phone
 step "a plan names the price, now that one more loss would end the majority"
 eventually 90 Armed standby .status.automatic
 expect "would stop answering within 15 seconds" said plan lose "$(standby .spec.nodeName)"
+expect "the next waits until" standby .status.automaticMessage
 expect "No failover runs without the control plane" said plan lose "$new"
 
 step "the machine takes visitors again, and the alert's command opens its files"

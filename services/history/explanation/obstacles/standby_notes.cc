@@ -28,7 +28,7 @@ std::set<std::string> claims_behind(Reader& reader, const ObjectKey& key) {
 struct LostSource {
   std::string node = {};
   bool is_ready = false;
-  bool needs_person = false, is_due = false;  // for some claim
+  bool needs_person = false, is_due = false, has_obstacle = false;  // for some claim
 };
 
 void note_lost_source(Reader& reader, const standbys::Standby& standby, LostSource* lost) {
@@ -44,10 +44,13 @@ void note_lost_source(Reader& reader, const standbys::Standby& standby, LostSour
   lost->is_ready = found && !is_down;
   lost->needs_person |= !inquiry::fails_over_by_itself(standby);
   lost->is_due |= is_due;
+  lost->has_obstacle |= inquiry::is_blocked_by_obstacle(standby);
 }
 
 std::string failover_way(const LostSource& lost) {
   const std::string command = inquiry::failover_advice(lost.node, lost.is_ready);
+  if (!lost.needs_person && lost.has_obstacle)
+    return "remove the obstacle on the standby; the failover then happens by itself";
   if (!lost.needs_person && lost.is_due)
     return "the failover is due, and happens by itself. If it stays blocked, " + command;
   const std::string condition = lost.is_ready ? "if the pool of " + lost.node + " stays unusable, "
