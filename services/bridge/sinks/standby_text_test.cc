@@ -87,10 +87,11 @@ TEST_F(StandbyTextTest, AFailoverNamesTheClaimsTheLostSecondsAndTheWayToReadThem
     "source":"a","target":"b","standby":"0123abcd-ef","attempt":1,
     "volumes":[{"claim":"data"},{"claim":"wal"}],
     "copy":{"attempt":1,"state":"Verified","time":"2027-01-02T10:00:50Z"}})");
-  EXPECT_EQ(details("FailedOver", "", move),
-            ". pvc/data, pvc/wal went from a to b. The writes between 2027-01-02T10:00:50Z and "
-            "2027-01-02T10:01:06Z are lost. To read them once a is back with its "
-            "disk, run kubus volume clone data data-lost --at data-aside-0123abcd -n shop");
+  EXPECT_EQ(
+      details("FailedOver", "", move),
+      ". pvc/data, pvc/wal went from a to b. The writes between 2027-01-02T10:00:50Z and "
+      "2027-01-02T10:01:06Z are lost. To read them once a is back with its "
+      "disk, run kubus volume clone data data-aside-0123abcd --at data-aside-0123abcd -n shop");
 }
 
 }  // namespace

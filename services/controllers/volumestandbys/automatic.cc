@@ -54,6 +54,8 @@ AutomaticDecision decide_automatic(const standbys::Standby& standby, const Evide
   const standbys::Lease lease = counts ? evidence.target->lease : standbys::Lease::kNone;
   if (lease == standbys::Lease::kNone)
     return {Automatic::kSuspended, why_without_lease(standby, evidence, found)};
+  if (!found.revert.empty())
+    return {Automatic::kSuspended, "the copy may lack volumerevert/" + found.revert};
   if (lease == standbys::Lease::kHeld) {
     if (!found.obstacle.empty()) return {Automatic::kSuspended, found.obstacle};
     return {Automatic::kArmed, wait_after_last(found, now)};

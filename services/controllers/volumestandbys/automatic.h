@@ -8,6 +8,7 @@ namespace kubus::controllers::volumestandbys {
 struct AutomaticFindings {
   std::string refusal = {};   // why spec.automatic isn't set, although a claim asks for it
   std::string obstacle = {};  // to the start of the Pods on the standby
+  std::string revert = {};    // the name of an unfinished one
   bool is_source_heard = false, is_target_heard = false;  // in the last seconds
   int64_t seconds_since_lease = 0;
   // Of the claims' failovers. Times are Unix seconds; 0: there is none.

@@ -78,6 +78,12 @@ TEST_F(AutomaticFailover, AnnouncesTheWaitWhileItIsArmed) {
   EXPECT_EQ(decide().message, "");
 }
 
+TEST_F(AutomaticFailover, PromisesNothingDuringARevert) {
+  found.revert = "undo";
+  EXPECT_EQ(decide().state, Automatic::kSuspended);
+  EXPECT_FALSE(decide().fails_over);
+}
+
 TEST_F(AutomaticFailover, NeverHappensToAManualStandby) {
   standby.is_automatic = false;
   EXPECT_EQ(decide().state, Automatic::kOff);

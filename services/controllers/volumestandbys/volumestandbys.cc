@@ -245,6 +245,11 @@ class VolumeStandbys final : public Controller {
         .is_target_heard = now - memory.target_heard.value_or(memory.since) < kHeardWithin,
         .seconds_since_lease = (now - memory.lease_changed) / std::chrono::seconds(1)};
     const Object failed = standby.is_automatic ? find_failovers(object, &found) : Object();
+    moves::Move move;
+    move.volumes = standby.volumes;
+    for (const Object& rival : volumemoves::Survey(shared_.informers, object).rivals_of(move)) {
+      if (rival.kind() != moves::kind()) found.revert = rival.name();
+    }
     const int64_t time = shared_.ports.clock.wall_seconds();
     const AutomaticDecision decision = decide_automatic(standby, memory.evidence, found, time);
     if (decision.fails_over) {

@@ -80,9 +80,9 @@ std::string failover_command(std::string_view node, bool needs_force) {
 
 std::string clone_command(const moves::Move& failover, std::string_view ns) {
   const std::string claim = failover.volumes.empty() ? "" : failover.volumes.front().claim;
-  return fmt::format("kubus volume clone {} {}lost --at {} -n {}", claim,
-                     snapshots::name_prefix(claim),
-                     standbys::name_of_old_files(claim, failover.standby, true), ns);
+  const std::string aside = standbys::name_of_old_files(claim, failover.standby, true);
+  // The clone of an earlier failover may still exist, so this one has the name of its snapshot.
+  return fmt::format("kubus volume clone {0} {1} --at {1} -n {2}", claim, aside, ns);
 }
 
 }  // namespace kubus::inquiry

@@ -73,6 +73,6 @@ kill -CONT "$kubelet"
 read -ra clone < <(phone | grep -oP 'run `?kubus \Kvolume clone .*? -n default')
 eventually 90 "has lost" admin volume snapshots data
 admin "${clone[@]}" >/dev/null
-pod data-lost
-eventually 60 lost admin exec data-lost -- cat /data/row
+pod "${clone[3]}"
+eventually 60 lost admin exec "${clone[3]}" -- cat /data/row
 say passed
