@@ -184,7 +184,6 @@ class Saboteur : public Switcher {
   void on_change(const Object& now, const Object& before) {
     if (now.kind() == standbys::kind())
       on_standby(standbys::Standby(now), standbys::Standby(before));
-    if (now.kind() == moves::kind()) on_failover(moves::Move(now), moves::Move(before));
     if (now.kind().resource == "volumereverts")
       on_revert(snapshots::Revert(now), snapshots::Revert(before));
   }
@@ -195,20 +194,19 @@ class Saboteur : public Switcher {
     if (now.state.automatic != before.state.automatic)
       stage_.story.log(name_, now.volumes.front().claim + " is " + std::string(name_of(state)) +
                                   ": " + now.state.automatic.message);
+    if (before.state.failover.empty() && !now.state.failover.empty() && one_in(3))
+      delay_switch(now);
     if (state == before.state.automatic.state) return;
     if (state != standbys::Automatic::kOff)
       stage_.story.count("status " + std::string(name_of(state)));
     if (state == standbys::Automatic::kDue && one_in(6)) bring_back(now.source, 1000);
   }
 
-  // The source returns while the failover runs, and has time to request a waiver.
-  void on_failover(const moves::Move& now, const moves::Move& before) {
-    if (!now.failover || !now.is_active() || before.is_active() || !one_in(4)) return;
-    Machine &source = stage_.cluster.machine(now.source),
-            &target = stage_.cluster.machine(now.target);
-    bring_back(now.source, 2000);
-    delays_.add(1000,
-                [&, this] { begin(Outage::kControllersPaused, target, source, between(0, 5000)); });
+  // The source returns between the promotion and the switch, and has time to request a waiver.
+  void delay_switch(const standbys::Standby& standby) {
+    begin(Outage::kControllersPaused, stage_.cluster.machine(standby.target),
+          stage_.cluster.machine(standby.source), between(2000, 6000));
+    bring_back(standby.source, 2000);
   }
 
   void bring_back(const std::string& node, uint64_t max_ms) {
