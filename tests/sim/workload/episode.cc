@@ -38,7 +38,11 @@ constexpr std::array<Plot, 10> kPlots{{{Outage::kPowerCut, Victim::kSource, true
 
 class Episode : public User {
  public:
-  Episode(Stage& stage, const Step& step) : User(stage, "user-episode", step) { start(); }
+  Episode(Stage& stage, const Step& step) : User(stage, "user-episode", step) {
+    // No clock that jumps back may precede the namespace; see Failovers in the README.
+    stage.cluster.world.jump_wall_clock(std::chrono::hours(12));
+    start();
+  }
   bool delays_faults() const override { return !stopped_; }
 
  private:
