@@ -35,7 +35,7 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
           {.what = "the rules of Services",
            .commands = [this](bool whole) { return next_commands(whole); },
            .written = [this](bool whole) { on_written(whole); },
-           .keep = options_.keep ? [this] { return keep(); } : std::function<size_t()>(),
+           .keep = options_.keep ? [this] { keep(); } : std::function<void()>(),
            .restore = options_.restore,
            .suspects = {.all = [this] { return all_services(); },
                         .trial =
@@ -150,18 +150,15 @@ std::string Proxy::commands_for(const std::function<bool(const std::string&)>& i
 }
 
 // With the endpoints on dead machines, which may be alive at the next start.
-size_t Proxy::keep() const {
+void Proxy::keep() const {
   // Services avoid this machine's Pods only until it returns.
-  if (is_stopping_) return 0;
+  if (is_stopping_) return;
   auto is_accepted = [this](const std::string& service) { return !writer_.is_refused(service); };
-  std::string text = avoided_.empty() ? rules_.text() : commands_for(is_accepted, {});
-  const size_t bytes = text.size();
-  options_.keep(std::move(text));
-  if (!options_.keep_frontends) return bytes;
+  options_.keep(avoided_.empty() ? rules_.text() : commands_for(is_accepted, {}));
+  if (!options_.keep_frontends) return;
   FrontendsByService accepted = frontends_;
   std::erase_if(accepted, [&](const auto& one) { return !is_accepted(one.first); });
   options_.keep_frontends(std::move(accepted));
-  return bytes;
 }
 
 void Proxy::update_health(const std::string& service, const HealthCheck& now) {

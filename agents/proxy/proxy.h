@@ -77,7 +77,7 @@ class Proxy {
   std::vector<Object> all_services() const;
   std::string commands_for(const std::function<bool(const std::string&)>& includes,
                            const std::set<ip::Range>& avoided) const;
-  size_t keep() const;
+  void keep() const;
   void update_health(const std::string& service, const HealthCheck& now);
   void update_flows(const std::string& service, std::vector<Frontend> now);
   void update_attempts(const std::string& service, std::vector<Frontend> now);

@@ -314,14 +314,25 @@ TEST_F(ProxyTest, TheKeptRulesReturnIfTheServicesAreUnknown) {
   EXPECT_EQ(restores, 1);
 }
 
-TEST_F(ProxyTest, TheCopyForABootFollowsWithinASecond) {
+TEST_F(ProxyTest, TheCopyForABootFollowsAtOnceUnlessChangesKeepComing) {
+  auto is_kept_within = [&](int host, std::chrono::milliseconds time) {
+    const std::string address = "10.0.0." + std::to_string(host);
+    slice("web", {address});
+    c.world.run_for(time);
+    return kept_rules.contains(address + " ");
+  };
   service("web", kPlain);
   start();
-  for (const char* address : {"10.0.0.1", "10.0.0.2", "10.0.0.3"}) {
-    slice("web", {address});
-    c.world.run_for(std::chrono::milliseconds(300));
-    EXPECT_NE(kept_rules.find(address), std::string::npos) << address;
-  }
+  c.world.run_for(seconds(5));
+  for (int host = 1; host <= 3; ++host)
+    EXPECT_TRUE(is_kept_within(host, std::chrono::milliseconds(300))) << host;
+  int copies = 0;
+  for (int host = 4; host < 64; ++host) copies += is_kept_within(host, seconds(1));
+  EXPECT_LE(copies, 10);
+  EXPECT_TRUE(is_kept_within(64, seconds(10)));
+  c.world.run_for(seconds(12));
+  for (int host = 65; host <= 66; ++host)
+    EXPECT_TRUE(is_kept_within(host, std::chrono::milliseconds(300))) << host;
 }
 
 TEST_F(ProxyTest, TheCopyKeepsThePodsThatAShutdownTakesOutOfServices) {

@@ -13,13 +13,10 @@ constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(100);
 constexpr bus::Duration kMaxRetry = std::chrono::seconds(30);
 // The minimum time between two restores, for a program that removes the rules again and again.
 constexpr bus::Duration kRestorePause = std::chrono::seconds(1);
-
-// A power cut loses the changes of this pause, but each copy is written and synced entirely.
-bus::Duration pause_after_copy(size_t bytes) {
-  constexpr size_t kBytesPerMillisecond = 200, kMinMilliseconds = 250, kMaxMilliseconds = 10'000;
-  return std::chrono::milliseconds(
-      std::clamp(bytes / kBytesPerMillisecond, kMinMilliseconds, kMaxMilliseconds));
-}
+// A power cut loses the changes of the pause after a copy, but each copy is written and synced
+// entirely. So the pause doubles until no change has come for kCalm after its end.
+constexpr bus::Duration kFirstPause = std::chrono::milliseconds(125);
+constexpr bus::Duration kMaxPause = std::chrono::seconds(10), kCalm = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -68,7 +65,11 @@ void RuleWriter::request_copy() {
 void RuleWriter::keep_if_due() {
   if (!needs_copy_ || keep_timer_ || busy_ || !known_) return;
   needs_copy_ = false;
-  keep_timer_ = ports_.clock.after(pause_after_copy(options_.keep()), [this] {
+  options_.keep();
+  const bus::Instant now = ports_.clock.now();
+  const bool was_calm = now - std::exchange(kept_at_, now) >= keep_pause_ + kCalm;
+  keep_pause_ = was_calm ? kFirstPause : std::clamp(2 * keep_pause_, kFirstPause, kMaxPause);
+  keep_timer_ = ports_.clock.after(keep_pause_, [this] {
     keep_timer_.reset();
     keep_if_due();
   });

@@ -20,9 +20,9 @@ struct RuleWriterOptions {
   std::function<std::string(bool whole)> commands;
   // Called after each transaction. May be empty.
   std::function<void(bool whole)> written;
-  // Called to keep a copy of rules that the kernel has accepted. Returns its size, which decides on
-  // the pause until the next call. May be empty.
-  std::function<size_t()> keep;
+  // Called to keep a copy of rules that the kernel has accepted: at once, unless changes keep
+  // coming. May be empty.
+  std::function<void()> keep;
   // Called to write that copy if the rules are lost while there are no commands, as after a start
   // without a bus. May be empty.
   std::function<void()> restore = {};
@@ -70,6 +70,8 @@ class RuleWriter {
   bool busy_ = false, again_ = false, known_ = false, lost_ = false, needs_copy_ = false;
   int failures_ = 0;          // in a row
   bus::Instant restored_at_;  // after the last foreign change
+  bus::Instant kept_at_;
+  bus::Duration keep_pause_ = {};  // after the last copy
   RuleWriterStats stats_;
   Refusals refusals_;
 };

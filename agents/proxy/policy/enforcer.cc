@@ -73,7 +73,7 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
               {.what = "the rules of NetworkPolicies",
                .commands = [this](bool whole) { return next_commands(whole); },
                .written = [this](bool) { on_enforced(); },
-               .keep = options_.keep ? [this] { return keep(); } : std::function<size_t()>(),
+               .keep = {},  // on_enforced() does that, together with its report
                .restore = options_.restore,
                .suspects = suspects()}) {
   policies_.on_change([this](const kit::Informer::Change& c) { on_policy(c); });
@@ -315,15 +315,11 @@ void Enforcer::on_enforced() {
   if (options_.keep) keep();
 }
 
-size_t Enforcer::keep() const {
-  if (!writer_.known()) return 0;  // the kernel may refuse these rules
-  std::string text;
-  if (!current_.empty())
-    text = whole_tables(current_) + std::string(kPodsComment) +
-           agents::encode_addressed_pods(ruled_) + "\n";
-  const size_t bytes = text.size();
-  options_.keep(std::move(text));
-  return bytes;
+void Enforcer::keep() const {
+  if (!writer_.known()) return;  // the kernel may refuse these rules
+  if (current_.empty()) return options_.keep("");
+  options_.keep(whole_tables(current_) + std::string(kPodsComment) +
+                agents::encode_addressed_pods(ruled_) + "\n");
 }
 
 }  // namespace kubus::proxy

@@ -80,7 +80,7 @@ class Enforcer {
   std::string pod_range(ip::Family family) const;
   std::string whole_tables(const std::vector<PolicyRules>& families) const;
   void on_enforced();
-  size_t keep() const;
+  void keep() const;
 
   bus::Ports ports_;
   EnforcerOptions options_;
