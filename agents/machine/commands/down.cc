@@ -9,17 +9,17 @@
 #include "agents/machine/supervisor/stop_pods.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
-#include "services/common/host/os/files.h"
+#include "services/common/host/node/standby_records.h"
 
 namespace kubus::machine::commands {
 namespace verb_down {
 namespace {
 
 // Only machines of the control plane know the setting. The controllers answer for the others.
-// Claims switch to their standbys without the setting.
+// Claims with an automatic failover switch without the setting.
 bool may_move_pods(const ClusterConfig& c, const Layout& layout) {
   bool has_own_pods = !c.node.empty() && c.runtime_endpoint.empty();
-  bool has_work = c.move_pods_at_shutdown || exists(layout.kubelet() + "/standbys");
+  bool has_work = c.move_pods_at_shutdown || agents::has_automatic_source(layout.kubelet());
   return has_own_pods && (c.joined() || (c.nodes_port != 0 && has_work));
 }
 

@@ -1,11 +1,15 @@
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "agents/kubelet/storage/standbys/leases/lease_grant.h"
 #include "agents/kubelet/storage/standbys/round_history.h"
 #include "agents/kubelet/storage/standbys/standby_record.h"
 #include "agents/kubelet/storage/standbys/validity.h"
+#include "services/common/host/node/standby_records.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -172,6 +176,22 @@ TEST(CallOfAPair, IsNoOtherSubjectAndNoOtherReplyGrantsIt) {
   const PairCall call{.uid = "u", .key = "k", .words = {"a", "", "\"\r\n"}};
   EXPECT_FALSE(call.text().contains('\n'));
   EXPECT_EQ(PairCall::of_text(call.text()).value_or(PairCall()).words, call.words);
+}
+
+TEST(StandbyRecords, ShowAShutdownWhetherAClaimMaySwitch) {
+  const std::string state = testing::TempDir() + "records-" + std::to_string(::getpid());
+  EXPECT_FALSE(agents::has_automatic_source(state));
+  ASSERT_TRUE(make_directories(state + "/standbys"));
+  auto finds = [&](StandbyRole role, bool is_automatic) {
+    StandbyRecord record{.role = role};
+    record.is_automatic = is_automatic;
+    EXPECT_TRUE(write_file(state + "/standbys/1.json", record_text(record)));
+    return agents::has_automatic_source(state);
+  };
+  EXPECT_FALSE(finds(StandbyRole::kSource, false));
+  EXPECT_FALSE(finds(StandbyRole::kReplica, true));
+  EXPECT_TRUE(finds(StandbyRole::kSource, true));
+  std::filesystem::remove_all(state);
 }
 
 }  // namespace
