@@ -196,6 +196,8 @@ class NodeFailover {
           "run, and clients on its side can still write there. Switch it off if you can.\n",
           node_);
     }
+    // The dead machine's stateless Pods may take that room only after this question.
+    fmt::print("! If a standby's node lacks room, stateless Pods there are preempted.\n");
     std::fflush(stdout);
     if (Status s = ask_to_proceed(session_, options_, "Fail over?"); !s) return s;
     for (size_t i = 0; i < copies_.size(); ++i) {

@@ -5,7 +5,6 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/kinds/placement/standby_room.h"
 #include "services/common/kinds/pods/pods.h"
 
 namespace kubus::scheduler {
@@ -29,6 +28,11 @@ bool has_gates(const Object& pod) {
 bool is_free(const Object& pod) {
   return pod && !pod.terminating() && node_of(pod).empty() && !pods::is_finished(pod) &&
          is_ours(pod);
+}
+
+std::vector<const Snapshot::Entry*> terminating_among(std::vector<const Snapshot::Entry*> pods) {
+  std::erase_if(pods, [](const Snapshot::Entry* p) { return !p->second.pod.terminating; });
+  return pods;
 }
 
 std::vector<const PartCompiler*> compilers_of(const Profile& profile, const FairShares& shares) {
@@ -93,7 +97,7 @@ void Engine::on_object(const Object& before, const Object& now, Revision revisio
                        bus::Instant at) {
   if (&(now ? now : before).kind() == &Budgets::kind())
     now ? budgets_.set(now) : budgets_.remove(before);
-  if (&(now ? now : before).kind() == &moves::kind()) switches_.on_move(before, now);
+  switches_.on_object(before, now);
   notify_plugins(before, now, revision, at);
 }
 
@@ -326,33 +330,49 @@ void Engine::refuse(const Candidate& c, Decision* d, std::vector<Decision>* out,
   }
 }
 
+std::vector<const Snapshot::Entry*> Engine::yielding_to(const Candidate& c, Row row,
+                                                        Yielding which) const {
+  return yielding_to_standby(snapshot_, row, which, c.pod.ns(), c.demand->priority,
+                             [this](std::string_view ns) { return shares_.is_confined(ns); });
+}
+
 // Whether victims of the Pod still run on the node that it is nominated for.
 bool Engine::victims_are_terminating(const Candidate& c) const {
   std::string node = nominations_.node_of(c.key);
   auto row = node.empty() ? std::nullopt : snapshot_.find(snapshot_.names().find(node));
   if (!row || !snapshot_.facts(*row).present) return false;
+  if (switches_.has_displaced(c.pod) &&
+      !terminating_among(yielding_to(c, *row, Yielding::kAlsoConfined)).empty())
+    return true;
   const auto& pods_on = snapshot_.pods_on(*row);
-  const bool is_displaced = switches_.has_displaced(c.pod);
   return std::any_of(pods_on.begin(), pods_on.end(), [&](const Snapshot::Entry* p) {
     const PlacedPod& pod = p->second.pod;
     return pod.terminating && !pod.nominated &&
-           (is_displaced || pod.priority < c.demand->priority || shares_.may_yield(pod, c));
+           (pod.priority < c.demand->priority || shares_.may_yield(pod, c));
   });
+}
+
+std::optional<Preemption> Engine::find_victims_of_switch(const Candidate& c) {
+  if (!switches_.has_displaced(c.pod)) return std::nullopt;
+  for (const Yielding which : {Yielding::kStateless, Yielding::kAlsoConfined}) {
+    auto found =
+        planner_.preempt(c.demand, budgets_, [&](Row row) { return yielding_to(c, row, which); });
+    if (!found) continue;
+    // Their room counts as free, so a further deletion must shorten their grace periods.
+    std::ranges::copy(terminating_among(yielding_to(c, found->row, which)),
+                      std::back_inserter(found->victims.pods));
+    return found;
+  }
+  return std::nullopt;
 }
 
 // The surplus of confined namespaces yields first, so their priorities can't turn a preemption
 // against a neighbour. A confined Pod's priority counts only within its namespace.
 std::optional<Preemption> Engine::find_victims(const Candidate& c, Refusal* refusal, Decision* d) {
   if (!c.demand->preempts) return std::nullopt;
-  if (switches_.has_displaced(c.pod)) {
-    auto found = planner_.preempt(c.demand, budgets_, [&](Row row) {
-      return yielding_to_standby(snapshot_, row, c.pod.ns(), c.demand->priority,
-                                 [this](std::string_view ns) { return shares_.is_confined(ns); });
-    });
-    if (found) {
-      d->precedence = Precedence::kStandby;
-      return found;
-    }
+  if (auto found = find_victims_of_switch(c)) {
+    d->precedence = Precedence::kStandby;
+    return found;
   }
   if (shares_.is_any_confined()) {
     auto found = planner_.preempt(c.demand, budgets_,
@@ -393,7 +413,7 @@ void Engine::preempt(const Candidate& c, Refusal* refusal, Decision* d) {
   d->preempts = true;
   for (const Snapshot::Entry* p : found->victims.pods) {
     d->victims.push_back({p->first, p->second.pod.uid});
-    begin_eviction(*p);
+    if (!p->second.pod.terminating) begin_eviction(*p);
   }
   std::sort(d->victims.begin(), d->victims.end(),
             [](const Victim& a, const Victim& b) { return a.key < b.key; });

@@ -14,6 +14,7 @@
 #include "services/common/kinds/placement/model/demand.h"
 #include "services/common/kinds/placement/model/nominations.h"
 #include "services/common/kinds/placement/model/snapshot.h"
+#include "services/common/kinds/placement/standby_room.h"
 #include "services/scheduler/fair_shares.h"
 #include "services/scheduler/planner.h"
 #include "services/scheduler/queue/queue.h"
@@ -72,6 +73,8 @@ class Engine {
   // PodDisruptionBudgets and the kinds that plugins follow.
   std::vector<const schema::KindInfo*> followed_kinds() const;
 
+  // Call it before decide().
+  void drop_old_switches(int64_t unix_seconds) { switches_.drop_old(unix_seconds); }
   // Returns up to `max` decisions. A Pod with a node counts there until on_pod() shows its real
   // state, or binding_failed() is called.
   std::vector<Decision> decide(size_t max, bus::Instant at);
@@ -107,6 +110,9 @@ class Engine {
   std::optional<Row> find_node(const Candidate& candidate);
   bool assume(const Candidate& candidate, Row row, Decision* d, bus::Instant at);
   void refuse(const Candidate& candidate, Decision* d, std::vector<Decision>* out, bus::Instant at);
+  std::vector<const Snapshot::Entry*> yielding_to(const Candidate& candidate, Row row,
+                                                  Yielding which) const;
+  std::optional<Preemption> find_victims_of_switch(const Candidate& candidate);
   bool victims_are_terminating(const Candidate& candidate) const;
   std::optional<Preemption> find_victims(const Candidate& candidate, Refusal* refusal, Decision* d);
   void preempt(const Candidate& candidate, Refusal* refusal, Decision* d);

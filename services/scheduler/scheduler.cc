@@ -60,7 +60,7 @@ void limit_grace(const kit::Informer& pods, Decision* decision) {
     size_t slash = v.key.find('/');
     Object pod = pods.find(v.key.substr(0, slash), v.key.substr(slash + 1));
     const auto* spec = pod ? pod.as<core::v1::Pod>()->spec() : nullptr;
-    if (spec && spec->termination_grace_period_seconds().value_or(0) > limit)
+    if (spec && (pod.terminating() || spec->termination_grace_period_seconds().value_or(0) > limit))
       v.grace_seconds = limit;
   }
 }
@@ -163,6 +163,7 @@ void Scheduler::on_lost() {
 void Scheduler::on_turn() {
   turn_.reset();
   if (!may_decide()) return;
+  engine_.drop_old_switches(ports_.clock.wall_seconds());
   act(engine_.decide(kBatch, ports_.clock.now()));
   reporter_.flush(*fence_);
   arm();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "services/common/kinds/storage/moves.h"
@@ -10,14 +11,19 @@ namespace kubus::scheduler {
 
 class Switches {
  public:
-  // `now` empty: the VolumeMove is deleted.
-  void on_move(const Object& before, const Object& now);
-  // Whether the Pod replaces one that a switch to a standby has ended. Later Pods, such as those of
-  // a release, have no such right.
+  // Follows VolumeMoves and claims, and ignores other kinds. `now` empty: the object is deleted.
+  void on_object(const Object& before, const Object& now);
+  // A switch counts for a few minutes.
+  void drop_old(int64_t unix_seconds);
+  // Whether the Pod replaces one that a failover, or a switch to an automatic standby, has ended.
+  // Later Pods, such as those of a release, have no such right.
   bool has_displaced(const Object& pod) const;
 
  private:
-  std::map<std::string, std::map<std::string, moves::Move>, std::less<>> by_namespace_;  // by uid
+  using Key = std::pair<std::string, std::string>;  // namespace and name
+
+  std::map<Key, moves::Move> moves_;
+  std::set<Key> automatic_claims_;
 };
 
 }  // namespace kubus::scheduler

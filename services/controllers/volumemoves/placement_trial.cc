@@ -8,6 +8,7 @@
 #include "services/common/kinds/confinement/confinement.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/placement/standby_room.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"
@@ -38,7 +39,9 @@ PlacementTrial::PlacementTrial(Informers& informers, const Object& target, Room 
   for (const auto& one : namespaces_.all()) snapshot_.pod_groups().set_namespace(one.second);
   row_ = snapshot_.set_node(after_switch(target)).row;
   for (const auto& [key, pod] : informers.of("", "pods").all()) {
-    if (!active(pod)) continue;
+    // A terminating Pod may keep its room for an hour, and only a planned move can wait for that.
+    const bool keeps_room = room == Room::kWithPreemption && node_of(pod) == target.name();
+    if (keeps_room ? pods::is_finished(pod) : !active(pod)) continue;
     if (!node_of(pod).empty()) {
       place(pod, node_of(pod));
     } else if (pod.field("status.nominatedNodeName") == target.name()) {
@@ -65,9 +68,10 @@ bool PlacementTrial::preempt(scheduler::View& view, std::string_view ns) {
   auto is_confined = [this](std::string_view name) {
     return confinement::binds(namespaces_.find("", name), confinement::Rule::kResources);
   };
-  const auto victims = view.victims_on(
-      row_, scheduler::Budgets(),
-      scheduler::yielding_to_standby(snapshot_, row_, ns, view.demand()->priority, is_confined));
+  const auto yielding =
+      scheduler::yielding_to_standby(snapshot_, row_, scheduler::Yielding::kAlsoConfined, ns,
+                                     view.demand()->priority, is_confined);
+  const auto victims = view.victims_on(row_, scheduler::Budgets(), yielding);
   if (!victims) return false;
   for (const auto* victim : victims->pods) snapshot_.remove_pod(std::string(victim->first));
   return true;

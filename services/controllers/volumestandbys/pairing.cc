@@ -19,6 +19,15 @@ namespace json = boost::json;
 using volumemoves::Room;
 using volumemoves::Survey;
 
+// A planned switch to a manual standby needs free room, so its lack stays an obstacle.
+std::string obstacle_to_pods(const Survey& survey, const moves::Move& move) {
+  if (!survey.is_ready(move.target)) return "";  // the copy's age shows that
+  if (survey.wants_automatic(move)) return survey.check_placement(move, Room::kWithPreemption);
+  const std::string why = survey.check_placement(move, Room::kFree);
+  if (why.empty() || !survey.check_placement(move, Room::kWithPreemption).empty()) return why;
+  return why + "; a failover would preempt stateless Pods";
+}
+
 // The claims that go together, as the move that would switch them to their standby.
 class Group {
  public:
@@ -50,7 +59,8 @@ class Group {
     out.target = move_.target;
     out.volumes = move_.volumes;
     out.spec = spec(out.existing);
-    out.refusal = wants_automatic() ? refusal_of_automatic() : "";
+    // A misspelled value must not make an automatic standby manual unnoticed.
+    out.refusal = wants_automatic() ? refusal_of_automatic() : check_annotation();
     if (wants_automatic() && out.refusal->empty() && !out.target.empty())
       out.spec["automatic"] = true;
     if (out.existing && !matches(standbys::Standby(out.existing)))
@@ -67,6 +77,13 @@ class Group {
         "pvc/{0} isn't in a pool; an administrator converts it with `kubus volume move {0} --class "
         "snapshots`",
         claim);
+  }
+
+  std::string check_annotation() const {
+    const auto wanted = claim_.annotation(standbys::kWanted);
+    if (wanted == "true" || wanted == standbys::kAutomatic) return "";
+    return fmt::format(R"(the annotation {} must be "true" or "false", or "automatic")",
+                       standbys::kWanted);
   }
 
   bool wants_automatic() const { return survey_.wants_automatic(move_); }
@@ -154,10 +171,7 @@ class Group {
   // Returns why no node suits; "" if one does.
   std::string choose_target() {
     constexpr size_t kMaxReasons = 3;
-    const auto wanted = claim_.annotation(standbys::kWanted);
-    if (wanted != "true" && wanted != standbys::kAutomatic)
-      return fmt::format(R"(the annotation {} must be "true" or "false", or "automatic")",
-                         standbys::kWanted);
+    if (std::string why = check_annotation(); !why.empty()) return why;
     if (!survey_.is_ready(move_.source)) return "node " + move_.source + " isn't ready";
     if (!plain_.empty()) return needs_pool(plain_);
     std::vector<std::string> reasons;
@@ -183,9 +197,8 @@ class Group {
 
   std::string obstacle_on_target() const {
     if (!plain_.empty()) return needs_pool(plain_);
-    if (!survey_.is_ready(move_.target)) return "";  // the copy's age shows that
-    if (!room_) return room_.error().message;
-    return survey_.check_placement(move_, Room::kWithPreemption);
+    if (!room_ && survey_.is_ready(move_.target)) return room_.error().message;
+    return obstacle_to_pods(survey_, move_);
   }
 
   std::string endpoint_of(const std::string& name) const {
@@ -265,12 +278,18 @@ std::vector<Pairing> plan_pairings(Informers& informers, const std::string& ns, 
   for (const Object& object :
        volumemoves::objects_in(informers.of("kubus.io", "volumestandbys"), ns)) {
     const standbys::Standby standby(object);
-    if (!must_stay(Survey(informers, object), standby)) continue;
+    const Survey survey(informers, object);
+    if (!must_stay(survey, standby)) continue;
+    moves::Move move;
+    move.source = standby.source;
+    move.target = standby.target;
+    move.volumes = standby.volumes;
     add({.existing = object,
          .name = std::string(object.name()),
          .target = standby.target,
          .spec = part_of(object, "spec"),
-         .volumes = standby.volumes});
+         .volumes = standby.volumes,
+         .obstacle = obstacle_to_pods(survey, move)});
   }
   for (const Object& claim :
        volumemoves::objects_in(informers.of("", "persistentvolumeclaims"), ns)) {

@@ -64,6 +64,10 @@ struct StandbySwitches : ::testing::Test {
     one.spec += R"("nodeSelector":{"kubernetes.io/hostname":"b"},)";
     deploy(one);
   }
+  void scale(const char* name, int replicas) {
+    must(w.api.patch("replicasets", "default", name,
+                     fmt::format(R"({{"spec":{{"replicas":{}}}}})", replicas)));
+  }
   // It runs on a, and its claim has the same name.
   void database(const std::string& name, int cpu, const char* standby = "automatic") {
     deploy({.name = name,
@@ -167,7 +171,7 @@ struct StandbySwitches : ::testing::Test {
 TEST_F(StandbySwitches, AFailoverPreemptsAsFewStatelessPodsAsItNeeds) {
   database("db", 35, "true");
   deploy_on_b({.name = "web", .cpu = 30, .replicas = 3});
-  EXPECT_EQ(obstacle("db"), "");
+  EXPECT_THAT(obstacle("db"), HasSubstr("Insufficient cpu; a failover would preempt"));
   begin_failover();
   ASSERT_EQ(phase(), "Stopping") << move();
   EXPECT_EQ(places("web"), "bbb") << "a failover that fails changes nothing";
@@ -179,7 +183,7 @@ TEST_F(StandbySwitches, AFailoverPreemptsAsFewStatelessPodsAsItNeeds) {
   EXPECT_EQ(places("web"), "-bb");
 
   w.run(seconds(90));
-  must(w.api.patch("replicasets", "default", "db", R"({"spec":{"replicas":2}})"));
+  scale("db", 2);
   w.run(seconds(30));
   EXPECT_EQ(places("db"), "-b") << "a later Pod preempts nothing";
   EXPECT_EQ(places("web"), "-bb");
@@ -196,6 +200,38 @@ TEST_F(StandbySwitches, PodsWithFilesOrAHigherPriorityAreAnObstacle) {
   EXPECT_THAT(obstacle("db"), HasSubstr("can't run on b: Insufficient cpu"));
   begin_failover();
   EXPECT_EQ(phase(), "Failed");
+  EXPECT_THAT(obstacle("db"), HasSubstr("Insufficient cpu")) << "also without the source";
+}
+
+TEST_F(StandbySwitches, OnlyAStatelessPodLosesTheRestOfItsGracePeriod) {
+  const std::string slow = R"("terminationGracePeriodSeconds":3600,)";
+  database("db", 35);
+  deploy_on_b({.name = "files",
+               .cpu = 80,
+               .spec = slow + R"("volumes":[{"name":"v","hostPath":{"path":"/srv"}}],)"});
+  scale("files", 0);
+  EXPECT_THAT(obstacle("db"), HasSubstr("Insufficient cpu"));
+  EXPECT_EQ(end_terminating_pods(), 3600);
+  deploy_on_b({.name = "worker", .cpu = 80, .spec = slow});
+  scale("worker", 0);
+  EXPECT_EQ(obstacle("db"), "");
+  begin_failover();
+  report("Verified", "kubelet:b");
+  EXPECT_EQ(end_terminating_pods(), 3);
+  EXPECT_EQ(places("db"), "b");
+}
+
+TEST_F(StandbySwitches, TheRightToPreemptExpires) {
+  database("db", 35);
+  deploy_on_b({.name = "web", .cpu = 90});
+  begin_failover();
+  must(w.api.patch("nodes", "", "b", R"({"spec":{"unschedulable":true}})"));
+  report("Verified", "kubelet:b");
+  EXPECT_EQ(phase(), "Succeeded");
+  w.run(seconds(310));
+  must(w.api.patch("nodes", "", "b", R"({"spec":{"unschedulable":null}})"));
+  w.run(seconds(30));
+  EXPECT_EQ(places("db") + places("web"), "-b");
 }
 
 TEST_F(StandbySwitches, TheEndOfAnObstacleShowsWithinSeconds) {
@@ -220,6 +256,31 @@ TEST_F(StandbySwitches, AConfinedNamespacePreemptsNoNeighbour) {
   EXPECT_THAT(obstacle("db"), HasSubstr("Insufficient cpu"));
 }
 
+TEST_F(StandbySwitches, NoPodOfAConfinedNeighbourBlocksAFailover) {
+  database("db", 35);
+  must(w.api.create("namespaces", "", R"({"metadata":{"name":"shop"}})"));
+  must(w.api.create("pods", "shop", R"({"metadata":{"name":"hog"},"spec":{"nodeName":"b",
+      "containers":[{"name":"c","image":"i","resources":{"requests":{"cpu":"90"}}}]}})"));
+  EXPECT_THAT(obstacle("db"), HasSubstr("Insufficient cpu"));
+  must(w.api.patch("namespaces", "", "shop",
+                   R"({"metadata":{"labels":{"kubus.io/confined":"true"}}})"));
+  EXPECT_EQ(obstacle("db"), "");
+  begin_failover();
+  report("Verified", "kubelet:b");
+  EXPECT_EQ(end_terminating_pods(), 3);
+  EXPECT_EQ(places("db"), "b");
+}
+
+TEST_F(StandbySwitches, AMisspelledAnnotationIsARefusal) {
+  database("db", 1);
+  must(w.api.patch("persistentvolumeclaims", "default", "db",
+                   R"({"metadata":{"annotations":{"kubus.io/standby":"automatc"}}})"));
+  w.run();
+  const Got standby = w.api.get("volumestandbys", "default", "db");
+  EXPECT_EQ(standby.text("status.automatic"), "Refused");
+  EXPECT_THAT(standby.text("status.automaticMessage"), HasSubstr(R"(or "automatic")"));
+}
+
 TEST_F(StandbySwitches, TwoStandbysDoNotCountOnTheSameRoom) {
   database("z-older", 40);
   database("a-newer", 40);
@@ -239,11 +300,24 @@ TEST_F(StandbySwitches, OnlyAnAutomaticStandbyGoesToANodeWithoutFreeRoom) {
 }
 
 TEST_F(StandbySwitches, APlannedMoveToAManualStandbyPreemptsNothing) {
+  auto order = [&] {
+    (void)w.api.remove("volumemoves", "default", "m");
+    must(w.api.create("volumemoves", "default",
+                      R"({"metadata":{"name":"m"},"spec":{"claim":"db","to":["b"]}})"));
+  };
   database("db", 35, "true");
   deploy_on_b({.name = "web", .cpu = 90});
-  must(w.api.create("volumemoves", "default",
-                    R"({"metadata":{"name":"m"},"spec":{"claim":"db","to":["b"]}})"));
+  order();
   EXPECT_THAT(string_in(move(), "message"), HasSubstr("Insufficient cpu"));
+
+  scale("db", 0);
+  end_terminating_pods();
+  order();
+  report("Copied");
+  report("Verified");
+  EXPECT_EQ(phase(), "Succeeded");
+  scale("db", 1);
+  EXPECT_EQ(places("db") + places("web"), "-b");
 }
 
 TEST_F(StandbySwitches, AShutdownWaitsForTheSwitchWhateverABudgetAllows) {

@@ -14,11 +14,14 @@ namespace kubus::scheduler {
 inline constexpr const char* kPreemptedForStandby =
     "default-scheduler: preempting for a pod whose claim has switched to its standby";
 
-// Returns the node's Pods that may be preempted for a Pod of that namespace and priority: stateless
-// ones without a higher priority, and those that terminate already. A confined namespace gets only
-// its own Pods, and its priorities count only within it.
+// The second is the last resort: a confined namespace can't block a neighbour's failover.
+enum class Yielding : uint8_t { kStateless, kAlsoConfined };
+
+// Returns the node's Pods that may be preempted for a Pod of that namespace and priority, also if
+// they terminate already. Those with a higher priority stay. A confined namespace gets only its own
+// Pods, and its priorities count only within it.
 std::vector<const Snapshot::Entry*> yielding_to_standby(
-    const Snapshot& snapshot, Row row, std::string_view ns, int32_t priority,
+    const Snapshot& snapshot, Row row, Yielding which, std::string_view ns, int32_t priority,
     const std::function<bool(std::string_view ns)>& is_confined);
 
 }  // namespace kubus::scheduler
