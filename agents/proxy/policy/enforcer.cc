@@ -73,7 +73,7 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
               {.what = "the rules of NetworkPolicies",
                .commands = [this](bool whole) { return next_commands(whole); },
                .written = [this](bool) { on_enforced(); },
-               .keep = {},  // on_enforced() does that, together with its report
+               .keep = [this] { keep_addresses(); },
                .restore = options_.restore,
                .suspects = suspects()}) {
   policies_.on_change([this](const kit::Informer::Change& c) { on_policy(c); });
@@ -155,6 +155,7 @@ std::string Enforcer::next_commands(bool whole) {
   if (!std::exchange(changed_, false)) {
     for (PolicyRules& present : current_)
       out += update_addresses(options_.table, dirty_sets, lookup(), &present);
+    unkept_addresses_ |= !out.empty();
     return out;
   }
   node_pods_ = node_pods;
@@ -313,6 +314,11 @@ void Enforcer::on_enforced() {
   if (!std::exchange(unreported_, false)) return;
   if (options_.enforced) options_.enforced(ruled_);
   if (options_.keep) keep();
+}
+
+// on_enforced() keeps all other changes, together with its report.
+void Enforcer::keep_addresses() {
+  if (std::exchange(unkept_addresses_, false) && options_.keep) keep();
 }
 
 void Enforcer::keep() const {

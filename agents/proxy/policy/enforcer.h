@@ -80,6 +80,7 @@ class Enforcer {
   std::string pod_range(ip::Family family) const;
   std::string whole_tables(const std::vector<PolicyRules>& families) const;
   void on_enforced();
+  void keep_addresses();
   void keep() const;
 
   bus::Ports ports_;
@@ -95,6 +96,7 @@ class Enforcer {
   std::set<std::string> dirty_sets_;  // AddressSets
   bool changed_ = false;              // anything else that the rules depend on
   std::optional<bus::Instant> incomplete_since_;
+  bool unkept_addresses_ = false;
   std::optional<ip::Range> node_pods_;  // as in the kernel's table
   std::vector<PolicyRules> current_;    // the kernel's, for each family; empty: it has no table
   agents::AddressedPods ruled_;         // the Pods that `current_` knows
