@@ -1,6 +1,7 @@
 """The faults of `failovers`, and their verdicts."""
 import contextlib
 import itertools
+import math
 import os
 import signal
 import threading
@@ -157,13 +158,15 @@ def elect(t: Trio, machine: Machine, leads: bool) -> None:
 
 
 def await_moment(t: Trio, after_round: bool) -> None:
+    """The source records a round before it renews its lease, so only the lease shows the round's end."""
     if not after_round:
         time.sleep(t.random.uniform(1, 1 + copies.LEASED_ROUND_SECONDS))
         return
-    before, deadline = copies.record(t.source, t.pair)["copyTime"], time.time() + copies.CURRENT_SECONDS
-    while copies.record(t.source, t.pair)["copyTime"] == before:
+    deadline, before = time.time() + copies.CURRENT_SECONDS, t.lease_end()
+    while not before < (end := t.lease_end()) < math.inf:
         if time.time() > deadline:
-            raise Failure("no round comes")
+            raise Failure("no round renews the lease")
+        before = end
         time.sleep(0.01)
 
 

@@ -1,6 +1,7 @@
 """The cluster of `failovers`: three members, PostgreSQL with an automatic standby, and clients on each machine."""
 import contextlib
 import json
+import math
 import os
 import random
 import signal
@@ -95,12 +96,17 @@ class Trio:
         self.start_clients(machine)
         machine.run("kubus", "up", "--wait", 120)
 
+    def lease_end(self) -> float:
+        """Returns infinity while the source has no fence."""
+        with contextlib.suppress(OSError, ValueError):
+            files = Path(f"/proc/{self.source.init}/root/run").glob("kubus-leases-*.json")
+            return min(end["wall"] for file in files for end in json.loads(file.read_text()).values()) / 1e9
+        return math.inf
+
     def watch_fence(self) -> None:
         while True:
-            with contextlib.suppress(OSError, ValueError):
-                for file in Path(f"/proc/{self.source.init}/root/run").glob("kubus-leases-*.json"):
-                    if any(end["wall"] < time.time_ns() for end in json.loads(file.read_text()).values()):
-                        self.fenced.append(time.time())
+            if self.lease_end() < time.time():
+                self.fenced.append(time.time())
             time.sleep(0.1)
 
     def read_container(self) -> str:
