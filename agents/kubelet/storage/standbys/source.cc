@@ -105,6 +105,17 @@ void StandbySource::watch() {
   if (!asks_ && edges_.ports.clock.now() >= ask_at_) ask_standby();
   if (is_idle_ && has_news()) continue_after({});
   rounds_.give_way();
+  expose_dead_disk();
+}
+
+// btrfs notices a dead disk only by a write, and an idle claim makes none. The pool then becomes
+// read-only, which the Node reports. Nothing may delay the probe before a waiver.
+void StandbySource::expose_dead_disk() {
+  constexpr std::chrono::seconds kProbeEvery{30};
+  const bus::Instant now = edges_.ports.clock.now();
+  if (record_.is_automatic || edges_.leases == nullptr || now < probe_at_) return;
+  probe_at_ = now + kProbeEvery;
+  edges_.leases->probe_pool([](const Status&) {});
 }
 
 bool StandbySource::has_news() const {

@@ -46,6 +46,7 @@ class StandbySource {
   Result<bool> compare_with(const PeerAnswer& answer);
   void kill_containers();
   void supersede();
+  void expose_dead_disk();
   bool has_news() const;
   bus::Duration round_period() const;
   bool sends_without_store() const;
@@ -74,7 +75,7 @@ class StandbySource {
   bool is_superseded_ = false, is_idle_ = false, has_ended_ = false, asks_ = false;
   bool has_asked_ = false;
   std::optional<Confirmation> answer_;  // since the last acknowledged round
-  bus::Instant ask_at_, read_at_;
+  bus::Instant ask_at_, read_at_, probe_at_;
   std::string error_;
   std::vector<std::pair<Flush, VolumeMover::RoundDone>> flushes_;  // that wait for the next round
   std::unique_ptr<bus::Timer> timer_;
