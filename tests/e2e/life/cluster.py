@@ -78,6 +78,7 @@ class Cluster:
         self.safe = lab.work / "safe"  # the saved keys
         self.keys_saved_at = 0.0
         self.deletion: Deletion | None = None
+        self.fenced_survivor: Machine | None = None  # it gives up its visitors
         self.volume = ("", "")  # the database's PersistentVolume and node
         self.scheduled = False
         self.backups: list[Any] = []  # of backups.Backup, oldest first
@@ -107,7 +108,7 @@ class Cluster:
             address, entrances = INGRESS_ADDRESS, self.machines
         elif self.is_replicated:
             address, entrances = API_ADDRESS, self.members
-        return Front(address, frozenset(machine.name for machine in entrances), frozenset(machine.name for machine in self.machines if machine.is_started),
+        return Front(address, frozenset(machine.name for machine in entrances if machine is not self.fenced_survivor), frozenset(machine.name for machine in self.machines if machine.is_started),
                      deletion.target if (deletion := self.deletion) else "")
 
     def kubus(self, line: str, **options: Any) -> Result:

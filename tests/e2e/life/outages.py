@@ -27,6 +27,7 @@ def shut_down(c: Cluster, machine: Machine) -> None:
 def boot(c: Cluster, machine: Machine) -> None:
     machine.power_on()
     c.up(machine, "--wait", "0")
+    c.fenced_survivor = None
 
 
 def boot_in_any_order(c: Cluster, machines: list[Machine]) -> None:
@@ -42,6 +43,7 @@ def cut_majority(c: Cluster) -> tuple[Machine, list[Machine]]:
     others = [machine for machine in c.members if machine is not survivor]
     if c.is_automatic:  # a source that reaches neither its standby nor a majority is fenced
         c.observers.starved, c.observers.stopped = "database", c.observers.stopped | {"database"}
+        c.fenced_survivor = survivor if survivor.name == c.volume[1] and not c.workers else None
     for machine in others:
         machine.power_off()
     c.observers.watch(NOTICE_SECONDS)
@@ -67,6 +69,7 @@ def recover_majority(c: Cluster) -> None:
         c.destroy(machine)
     c.observers.watch(NOTICE_SECONDS)
     c.kubus("member recover --yes")
+    c.fenced_survivor = None
     for machine in lost:
         c.remove_lost(machine.name)
     c.import_images()
