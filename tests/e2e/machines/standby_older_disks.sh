@@ -98,6 +98,7 @@ say "a revert that the standby lacks says so, and so does the failover"
 snapshot=$(admin volume snapshot data | grep -oP 'localsnapshot/\K\S+')
 write harm
 eventually 60 harm copies b
+eventually 60 "copy of $snapshot" admin get localsnapshots -o json
 on c ip route add unreachable "${address[b]}"
 expect "The standby lacks the revert" admin volume revert data --to "$snapshot"
 power_cut c
