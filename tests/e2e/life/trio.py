@@ -75,6 +75,7 @@ class Trio:
         balancer = {"type": "LoadBalancer", "selector": {"app": "postgres"}, "ports": [{"port": NODE_PORT, "targetPort": 5432}]}
         self.kubus("apply -f - -n shop", database.manifests(pooled=True, pooled_mib=claim) + manifest("v1", "Service", "visitors", spec=balancer))
         wait_for("the database doesn't start", lambda: self.query("alter system set max_wal_size = '128MB'") == [])
+        self.query("alter system set jit = off")  # the image lacks LLVM
         self.query("select pg_reload_conf(); create table orders (id bigint); create table bulk (note text)")
         subprocess.run(f"pgbench -i -I dtGp -s {self.scale} -h {self.source.address} -p {NODE_PORT} -U vote postgres".split(), check=True, stderr=self.lab.transcript)
         self.query("checkpoint")
