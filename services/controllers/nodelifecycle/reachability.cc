@@ -209,8 +209,14 @@ void Reachability::advance(Machine& machine, const Census& census, bus::Instant 
       census.unconfirmed <= census.limit() && 2 * (census.out + census.unconfirmed) <= census.all;
   // Other machines get some more time to answer.
   if (round.ticks < (suspect && !few ? kMaxTicks : kVerdictTicks)) {
-    if (round.ticks % kResendTicks == 0) round.probe->send();
-    return;
+    if (round.ticks % kResendTicks != 0) return;
+    round.sent = now;
+    return round.probe->send();
+  }
+  // Probes from before a pause of this process say nothing about the present.
+  if (suspect && now - round.sent > kOverdue && !std::exchange(round.is_prolonged, true)) {
+    round.ticks -= kResendTicks;
+    return round.probe->send();
   }
   if (suspect) few ? decide(machine, Reach::kUnreachable) : hold(now);
   if (round.after_silence) extend_absence(machine, few && now >= held_until_);

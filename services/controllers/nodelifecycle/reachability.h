@@ -57,6 +57,8 @@ class Reachability {
     bool after_silence = false;  // otherwise it only tests whether the machine answers probes
     bus::Instant began;
     int ticks = 0;
+    bus::Instant sent = began;  // the last probe
+    bool is_prolonged = false;
   };
   struct Machine {
     std::string name;

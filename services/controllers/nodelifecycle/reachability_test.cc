@@ -207,6 +207,24 @@ TEST_F(ReachabilityTest, AStoppedProcessFindsNothing) {
   EXPECT_EQ(found, Names{});
 }
 
+TEST_F(ReachabilityTest, ProbesAgainIfItWasPausedBeforeItsVerdict) {
+  start(3);
+  for (auto silence = 0ms; silence < 2s; silence += 100ms) {
+    monitor.heard("1", kRunning);
+    cut(1);
+    run(silence + 300ms);
+    host.pause();
+    world.run_for(3s);
+    machines[1].answer = ProbeResult::kPortOpen;
+    for (const char* other : {"0", "2"}) monitor.heard(other, kRunning);
+    host.resume();
+    run(1s);
+    machines[1] = {};
+    run(6s);
+  }
+  EXPECT_EQ(found, Names{});
+}
+
 TEST_F(ReachabilityTest, ANewProcessKeepsAMarkUntilASignOfLife) {
   machines.resize(2);
   cut(1);
