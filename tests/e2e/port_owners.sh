@@ -77,6 +77,9 @@ as ann apply -f - >/dev/null <<<'{apiVersion: networking.k8s.io/v1, kind: Ingres
 
 say "a workload keeps its port through a rollout"
 deploy bob rival 8080
+# Without a Pod behind the Service, `why` would soon report that instead.
+deploy bob site 8089
+eventually 60 bob get 8089
 service bob rival 8080 "type: LoadBalancer" >/dev/null
 eventually 30 "port 8080/TCP belongs to deployment/site in the namespace ann" waiting bob rival
 # The quota prolongs the time without a Pod.
@@ -85,7 +88,7 @@ deploy ann site 8080 second
 eventually 30 "port 8080/TCP belongs to deployment/site in the namespace ann" why bob service/rival
 kubus delete resourcequota none -n ann >/dev/null
 eventually 60 second get 8080
-as bob delete service rival >/dev/null
+as bob delete service/rival deployment/site >/dev/null
 
 owner="Port 80/TCP of node a belongs to deployment/proxy in the namespace front"
 eventually 30 "$owner" as ann get problem ingress.site
