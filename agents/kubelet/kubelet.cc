@@ -378,7 +378,8 @@ void Kubelet::start_standbys(stream::StreamHost* streams) {
                      .leases = options_.leases.get(),
                      .streams = streams,
                      .knows_sandboxes = [this] { return workers_.has_listed(); },
-                     .sandboxes_of = std::bind_front(&Kubelet::sandboxes_of, this)};
+                     .sandboxes_of = std::bind_front(&Kubelet::sandboxes_of, this),
+                     .is_confined = is_confined()};
   standbys_ =
       std::make_unique<StandbyAgent>(std::move(edges), options_.subvolumes, options_.state_dir);
   standby_images_ = std::make_unique<StandbyImages>(

@@ -104,6 +104,9 @@ TEST(CutOff, NeedsALeaseThatHasEndedAndTheSilenceOfAllMachines) {
   EXPECT_TRUE(is_cut_off(leases, clock, both, {both, both}));
   EXPECT_FALSE(is_cut_off(leases, clock, both, {one, one}));
   EXPECT_FALSE(is_cut_off(leases, clock, {}, {})) << "without routes, nothing is probed";
+  leases["first"].is_confined = true;
+  EXPECT_FALSE(is_cut_off(agents::decode_lease_ends(agents::encode_lease_ends(leases)), clock, both,
+                          {both, both}));
   leases["first"] = lease();
   EXPECT_FALSE(is_cut_off(leases, clock, both, {both, both}));
 }

@@ -86,7 +86,7 @@ agents::LeaseEnd SourceLease::end_for_new_round() const {
   // A slow clock must not stretch the time whose writes a failover loses.
   constexpr bus::Duration kTime = bus::Duration(kLeaseTime) * 99 / 100;
   const bus::Clock& clock = edges_.ports.clock;
-  return {clock.now() + kTime, clock.wall_ns() + kTime.count()};
+  return {clock.now() + kTime, clock.wall_ns() + kTime.count(), edges_.is_confined(record_.ns)};
 }
 
 // The fences stand before the standby counts on them, and are extended only once it has agreed.

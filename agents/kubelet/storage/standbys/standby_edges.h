@@ -32,6 +32,7 @@ struct StandbyEdges {
   // known.
   std::function<bool()> knows_sandboxes;
   std::function<std::vector<FencedSandbox>(const StandbyRecord&)> sandboxes_of;
+  std::function<bool(std::string_view ns)> is_confined;
 };
 
 }  // namespace kubus::kubelet

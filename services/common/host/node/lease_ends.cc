@@ -19,7 +19,8 @@ std::string lease_ends_file(const std::string& cluster_id) {
 std::string encode_lease_ends(const LeaseEnds& ends) {
   boost::json::object out;
   for (const auto& [uid, end] : ends)
-    out[uid] = boost::json::object{{"monotonic", end.at.ns}, {"wall", end.wall_ns}};
+    out[uid] = boost::json::object{
+        {"monotonic", end.at.ns}, {"wall", end.wall_ns}, {"confined", end.is_confined}};
   return boost::json::serialize(out);
 }
 
@@ -29,7 +30,9 @@ LeaseEnds decode_lease_ends(std::string_view text) {
   LeaseEnds out;
   if (!all.is_object()) return out;
   for (const auto& [uid, end] : all.get_object())
-    out[uid] = {{kubus::number_in(end, "monotonic")}, kubus::number_in(end, "wall")};
+    out[uid] = {{kubus::number_in(end, "monotonic")},
+                kubus::number_in(end, "wall"),
+                kubus::flag_in(end, "confined")};
   return out;
 }
 

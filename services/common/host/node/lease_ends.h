@@ -14,6 +14,7 @@ namespace kubus::agents {
 struct LeaseEnd {
   bus::Instant at;
   int64_t wall_ns = 0;
+  bool is_confined = false;  // the claim's namespace
 
   // Returns a negative time once it has ended.
   bus::Duration left(const bus::Clock& clock) const;
