@@ -364,6 +364,13 @@ void Kubelet::start_standbys(stream::StreamHost* streams) {
   auto is_restored = [this](std::string_view ns, const std::string& claim) {
     return backups_ && backups_->restores(std::string(ns), claim);
   };
+  auto may_be_used = [this](const StandbyRecord& record) {
+    return std::ranges::any_of(record.volumes, [&](const moves::Volume& one) {
+      return workers_.may_use(
+          record.ns, one.claim,
+          path_of_directory(options_.state_dir, directory_name(one.name, true)));
+    });
+  };
   StandbyEdges edges{.ports = ports_,
                      .node = options_.node.name,
                      .client = client_,
@@ -379,7 +386,8 @@ void Kubelet::start_standbys(stream::StreamHost* streams) {
                      .streams = streams,
                      .knows_sandboxes = [this] { return workers_.has_listed(); },
                      .sandboxes_of = std::bind_front(&Kubelet::sandboxes_of, this),
-                     .is_confined = is_confined()};
+                     .is_confined = is_confined(),
+                     .may_be_used = may_be_used};
   standbys_ =
       std::make_unique<StandbyAgent>(std::move(edges), options_.subvolumes, options_.state_dir);
   standby_images_ = std::make_unique<StandbyImages>(

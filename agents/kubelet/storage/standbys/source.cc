@@ -345,8 +345,10 @@ void StandbySource::send_round() {
 void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
   supersede();
   if (!disk_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
-  // They write until the kill takes effect.
-  if (!edges_.containers_of(record_).empty())
+  // They write until the kill takes effect. One that waits for a lease would start when the pair
+  // has ended.
+  if (!edges_.containers_of(record_).empty() ||
+      (!record_.pair_key.empty() && edges_.may_be_used(record_)))
     return retry({Code::kUnavailable, "pvc/" + left.front().claim + " is still in use"});
   auto named = [&](bool has_lost_writes) {
     return standbys::name_of_old_files(left.front().claim, record_.uid, has_lost_writes);

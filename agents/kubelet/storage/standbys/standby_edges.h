@@ -33,6 +33,8 @@ struct StandbyEdges {
   std::function<bool()> knows_sandboxes;
   std::function<std::vector<FencedSandbox>(const StandbyRecord&)> sandboxes_of;
   std::function<bool(std::string_view ns)> is_confined;
+  // Returns whether a container may run with the record's volumes, now or later.
+  std::function<bool(const StandbyRecord&)> may_be_used;
 };
 
 }  // namespace kubus::kubelet
