@@ -461,6 +461,17 @@ TEST_F(ProblemsTest, NoticesThePassingOfTimeAndOtherObjects) {
   EXPECT_EQ(after(12), "statefulset.db ProbeFailing: Pods fail their probe. None serves;");
 }
 
+TEST_F(ProblemsTest, AwaitsNoEndpointOfAJobThatIsComplete) {
+  put("services", "web", R"("spec":{"selector":{"app":"web"}})");
+  put("endpointslices", "web-1", "", R"("labels":{"kubernetes.io/service-name":"web"},)");
+  EXPECT_NE(after(5), "");
+  const std::string spec = R"("spec":{"template":{"metadata":{"labels":{"app":"web"}}}})";
+  put("jobs", "migrate", spec);
+  EXPECT_NE(after(20), "") << "its Pod may still get ready";
+  put("jobs", "migrate", spec + R"(,"status":{)" + condition("Complete", "True") + "}");
+  EXPECT_EQ(after(20), "");
+}
+
 TEST_F(ProblemsTest, LetsNodesReportAfterDowntimeBeforeItBlamesAWait) {
   const char* probe = R"("readinessProbe":{"periodSeconds":1},)";
   for (const char* name : {"good", "bad"}) pod(name, "", false, running(), probe);

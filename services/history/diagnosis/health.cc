@@ -1,6 +1,7 @@
 #include "services/history/diagnosis/health.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "schemas/batch/v1/batch_generated.h"
 #include "schemas/core/v1/node_generated.h"
@@ -26,6 +27,24 @@ bool lacks_ready_endpoint(View& view, const Object& service) {
     }
   }
   return !slices.empty();
+}
+
+bool needs_no_pods(View& view, const Object& workload) {
+  const std::string_view kind = workload.kind().builtin_name();
+  if (kind == "CronJob") return true;
+  if (kind == "Job" && condition_in(workload.as<batch::v1::Job>()->status(), "Complete", "True"))
+    return true;
+  return health_of_workload(view, workload) == Health::kStopped;
+}
+
+// A quick Job can end before its Pod is ready.
+Health health_of_service(View& view, const Object& service) {
+  if (!lacks_ready_endpoint(view, service)) return Health::kProven;
+  const View::Objects workloads = workloads_behind(view, service);
+  const bool is_idle =
+      !workloads.empty() &&
+      std::ranges::all_of(workloads, std::bind_front(needs_no_pods, std::ref(view)));
+  return is_idle ? Health::kStopped : Health::kAwaited;
 }
 
 // Returns the Services of an Ingress or an HTTPRoute.
@@ -94,7 +113,7 @@ Health health_of(View& view, const Object& subject, std::string_view reason, int
   // For the remaining reasons, the end of the finding is the proof: a new certificate, a backup.
   if (reason != name_of(Reason::kNoBackends) && reason != name_of(Reason::kNotServed))
     return Health::kProven;
-  if (kind == "Service") return proven_if(!lacks_ready_endpoint(view, subject));
+  if (kind == "Service") return health_of_service(view, subject);
   return health_of_route(view, subject);
 }
 
