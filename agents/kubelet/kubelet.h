@@ -54,7 +54,7 @@ struct KubeletOptions {
   kit::ClientOptions client;
   NodeOptions node;
   std::string state_dir;                               // "" : no files at all: no volumes, no logs
-  bus::Duration list_every = std::chrono::seconds(1);  // interval of listing the runtime
+  bus::Duration list_every = std::chrono::seconds(1);  // see RuntimeView::start()
   ClusterDns dns = {};
   std::string pause_image, pause_archive;  // empty: no import
   bool tries_runtime = false;              // see RuntimeTrial; only with `pause_image`

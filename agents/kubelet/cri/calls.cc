@@ -3,10 +3,14 @@
 #include <algorithm>
 
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/phrases.h"
 #include "services/common/host/image/containerd_errors.h"
 
 namespace kubus::kubelet {
 namespace {
+
+constexpr char kNoDockerContainer[] = "No such container: ";
+constexpr char kDockerIsAway[] = "Cannot connect to the Docker daemon";
 
 void count_operation(std::string what, bool failed) {
   std::replace(what.begin(), what.end(), ' ', '_');
@@ -49,6 +53,11 @@ Error error_of(const grpc::Status& status, const char* what) {
   // containerd gives this answer, without a code, while it loads its containers after a start.
   if (containerd_error::matches(status.error_message(), containerd_error::kStarting))
     code = Code::kUnavailable;
+  if (status.error_code() == grpc::StatusCode::UNKNOWN) {
+    // cri-dockerd passes on the errors of Docker's client without a code.
+    if (has_phrase(status.error_message(), kNoDockerContainer)) code = Code::kNotFound;
+    if (has_phrase(status.error_message(), kDockerIsAway)) code = Code::kUnavailable;
+  }
   return Error(code, std::string(what) + ": " + status.error_message());
 }
 
@@ -74,8 +83,8 @@ void GrpcCalls::wait_for_answers(const Lifetime::Watch& owner) {
   bool ok = false;
   while (queue_.Next(&tag, &ok)) {
     auto pending = static_cast<Pending*>(tag)->shared_from_this();
-    post_(owner.bind([this, pending] {
-      if (outstanding_.erase(pending) == 0) return;
+    post_(owner.bind([this, pending, ok] {
+      if (pending->proceed(ok) || outstanding_.erase(pending) == 0) return;
       count_operation(pending->what, !pending->status.ok());
       pending->complete();
     }));

@@ -1,4 +1,4 @@
-// Unary gRPC calls with completions on the loop. One thread waits for all answers.
+// gRPC calls with completions on the loop. One thread waits for all answers.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <thread>
+#include <utility>
 
 #include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/result.h"
@@ -49,9 +50,27 @@ class GrpcCalls {
     return std::shared_ptr<grpc::ClientContext>(pending, &pending->context);
   }
 
+  // Opens a stream of answers, without a deadline. The next one is read after `each` has returned.
+  template <class Stub, class Request, class Response>
+  void read_stream(Stub& stub,
+                   std::unique_ptr<grpc::ClientAsyncReader<Response>> (Stub::*prepare)(
+                       grpc::ClientContext*, const Request&, grpc::CompletionQueue*),
+                   const Request& request, const char* what,
+                   std::function<void(const Response&)> each, std::function<void(Status)> finish) {
+    auto pending = std::make_shared<Streamed<Response>>();
+    outstanding_.insert(pending);
+    pending->what = what;
+    pending->each = std::move(each);
+    pending->finish = std::move(finish);
+    pending->reader = (stub.*prepare)(&pending->context, request, &queue_);
+    pending->reader->StartCall(pending.get());
+  }
+
  private:
   struct Pending : std::enable_shared_from_this<Pending> {
     virtual ~Pending() = default;
+    // Starts the call's next step, after one that succeeded if `ok`. False: the call has ended.
+    virtual bool proceed(bool /*ok*/) { return false; }
     virtual void complete() = 0;
     grpc::ClientContext context;
     grpc::Status status;
@@ -66,6 +85,22 @@ class GrpcCalls {
     std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> reader;
     Response response;
     std::function<void(Result<Response*>)> finish;
+  };
+  template <class Response>
+  struct Streamed : Pending {
+    bool proceed(bool ok) override {
+      if (finishing) return false;
+      if (ok && std::exchange(started, true)) each(response);
+      finishing = !ok;
+      ok ? reader->Read(&response, this) : reader->Finish(&status, this);
+      return true;
+    }
+    void complete() override { finish(status.ok() ? Status() : Status(error_of(status, what))); }
+    std::unique_ptr<grpc::ClientAsyncReader<Response>> reader;
+    Response response;
+    bool started = false, finishing = false;
+    std::function<void(const Response&)> each;
+    std::function<void(Status)> finish;
   };
 
   void wait_for_answers(const Lifetime::Watch& owner);

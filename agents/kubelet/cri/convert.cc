@@ -23,6 +23,12 @@ Labels labels_of(const google::protobuf::Map<std::string, std::string>& from) {
   return Labels(from.begin(), from.end());
 }
 
+// cri-dockerd puts "docker://" or "docker-pullable://" before the id or digest of an image.
+std::string image_ref_of(const std::string& sent) {
+  const size_t scheme = sent.find("://");
+  return scheme == std::string::npos ? sent : sent.substr(scheme + 3);
+}
+
 pb::NamespaceMode mode(bool node, pb::NamespaceMode otherwise) {
   return node ? pb::NODE : otherwise;
 }
@@ -208,9 +214,10 @@ ContainerStatus from(const pb::ContainerStatus& s) {
   out.labels = labels_of(s.labels());
   out.annotations = labels_of(s.annotations());
   out.image = s.image().image();
-  out.image_ref = s.image_ref();
-  out.started_at = s.started_at();
-  out.finished_at = s.finished_at();
+  out.image_ref = image_ref_of(s.image_ref());
+  // For "never", cri-dockerd sends the year 1, which overflows.
+  out.started_at = std::max<int64_t>(s.started_at(), 0);
+  out.finished_at = std::max<int64_t>(s.finished_at(), 0);
   out.exit_code = s.exit_code();
   out.reason = s.reason();
   out.message = s.message();
@@ -226,7 +233,7 @@ ContainerStatus from(const pb::Container& s) {
   out.state = static_cast<ContainerState>(s.state());
   out.created_at = s.created_at();
   out.image = s.image().image();
-  out.image_ref = s.image_ref();
+  out.image_ref = image_ref_of(s.image_ref());
   return out;
 }
 

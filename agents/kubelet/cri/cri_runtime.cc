@@ -86,6 +86,12 @@ std::string network_in(const std::string& sandbox_info) {
   return "";
 }
 
+// All subscribers of containerd 1.7 read from one queue.
+bool divides_events(const RuntimeVersion& runtime) {
+  return runtime.name == "containerd" &&
+         (runtime.version.starts_with("1.") || runtime.version.starts_with("v1."));
+}
+
 class CriRuntime final : public Runtime {
  public:
   using StreamResult = Done<std::unique_ptr<stream::Stream>>;
@@ -117,6 +123,20 @@ class CriRuntime final : public Runtime {
     request.mutable_runtime_config()->mutable_network_config()->set_pod_cidr(cidr);
     nothing(&RuntimeStub::PrepareAsyncUpdateRuntimeConfig, request, kQuick, "set the Pod network",
             std::move(done));
+  }
+
+  void watch_events(std::function<void(const RuntimeEvent&)> on_event, Done<void> done) override {
+    version([this, on_event, done](const Result<RuntimeVersion>& runtime) {
+      if (!runtime) return done(runtime.error());
+      calls_.read_stream<RuntimeStub, pb::GetEventsRequest, pb::ContainerEventResponse>(
+          *runtime_, &RuntimeStub::PrepareAsyncGetContainerEvents, {}, "container events",
+          [on_event, shared = divides_events(*runtime)](const pb::ContainerEventResponse& e) {
+            const bool ended = e.container_event_type() == pb::CONTAINER_STOPPED_EVENT ||
+                               e.container_event_type() == pb::CONTAINER_DELETED_EVENT;
+            on_event({e.container_id(), ended, shared});
+          },
+          done);
+    });
   }
 
   // ---- sandboxes ----

@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/cri/calls.h"
 #include "agents/kubelet/cri/testing.h"
+#include "bus/metrics/metrics.h"
 #include "cri.grpc.pb.h"
 
 namespace kubus::kubelet {
@@ -53,6 +54,26 @@ class Sandboxes final : public pb::RuntimeService::Service {
     of_container = request->sandbox_config();
     return grpc::Status::OK;
   }
+  grpc::Status Version(grpc::ServerContext*, const pb::VersionRequest*,
+                       pb::VersionResponse* response) override {
+    response->set_runtime_name("containerd");
+    response->set_runtime_version(version);
+    return grpc::Status::OK;
+  }
+  grpc::Status GetContainerEvents(grpc::ServerContext* context, const pb::GetEventsRequest*,
+                                  grpc::ServerWriter<pb::ContainerEventResponse>* out) override {
+    if (version.starts_with("1.6")) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+    for (auto type : {pb::CONTAINER_STARTED_EVENT, pb::CONTAINER_STOPPED_EVENT}) {
+      pb::ContainerEventResponse event;
+      event.set_container_id("c");
+      event.set_container_event_type(type);
+      out->Write(event);
+    }
+    while (stays_open && !context->IsCancelled()) std::this_thread::yield();
+    return grpc::Status::OK;
+  }
+  std::string version;
+  bool stays_open = false;
   std::string config = R"({"containerd":{"defaultRuntimeName":"runc","runtimes":{
       "runc":{"options":{"SystemdCgroup":true}},"plain":{"options":null}}}})";
   pb::PodSandboxConfig sandbox, of_container;
@@ -116,6 +137,16 @@ TEST_F(CriRuntimeTest, WithoutCredentialsTheRuntimeUsesItsOwn) {
   EXPECT_EQ(request.auth().password(), "secret");
 }
 
+TEST_F(CriRuntimeTest, TheDurationOfACallIsMeasured) {
+  const metrics::Histogram& pulls = metrics::durations(
+      "kubelet_runtime_operations_duration_seconds", "", {{"operation_type", "pull"}});
+  const auto before = pulls.Collect().histogram;
+  pull({});
+  const auto after = pulls.Collect().histogram;
+  EXPECT_EQ(after.sample_count, before.sample_count + 1);
+  EXPECT_GT(after.sample_sum, before.sample_sum);
+}
+
 TEST_F(CriRuntimeTest, APullCanBeCancelled) {
   std::optional<Result<std::string>> pulled;
   auto cancel = runtime_->pull_image("silent", {}, [&](Result<std::string> r) { pulled = r; });
@@ -142,6 +173,32 @@ TEST_F(CriRuntimeTest, PodLevelResourcesAreNotDroppedForASlice) {
   EXPECT_TRUE(parent_of(config).starts_with("Pod-level resources need the cgroupfs driver"));
   config.runtime_handler = "plain";
   EXPECT_EQ(parent_of(config), "/kubus/u");
+}
+
+TEST_F(CriRuntimeTest, EventsArriveInOrderUntilTheStreamEnds) {
+  std::string seen;
+  auto watch = [&](const char* version, const char* until) {
+    seen.clear();
+    sandboxes_.version = version;
+    runtime_->watch_events(
+        [&](const RuntimeEvent& e) {
+          seen += e.id + (e.shared ? " shared" : "") + (e.ended ? " ended, " : ", ");
+        },
+        [&](const Status& s) { seen += s ? "closed." : "failed."; });
+    while (!seen.ends_with(until)) queue_.run_one();
+    return seen;
+  };
+  EXPECT_EQ(watch("1.6.20", "."), "failed.");
+  EXPECT_EQ(watch("1.7.24", "."), "c shared, c shared ended, closed.");
+  EXPECT_EQ(watch("v2.4.3", "."), "c, c ended, closed.");
+  sandboxes_.stays_open = true;
+  watch("v2.4.3", "ended, ");  // the destructor cancels it
+}
+
+TEST(GrpcErrors, DockersErrorsGetTheirCodes) {
+  auto code = [](const char* text) { return error_of({grpc::StatusCode::UNKNOWN, text}, "").code; };
+  EXPECT_EQ(code("Error response from daemon: No such container: 12ab"), Code::kNotFound);
+  EXPECT_EQ(code("Cannot connect to the Docker daemon at unix:///s."), Code::kUnavailable);
 }
 
 TEST(GrpcErrors, ExhaustedResourcesLeaveTheOutcomeOpen) {

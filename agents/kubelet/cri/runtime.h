@@ -193,6 +193,13 @@ struct StreamOptions {
   bool in = false, out = false, err = false, tty = false;
 };
 
+struct RuntimeEvent {
+  std::string id;      // of a sandbox or a container; it may belong to another client
+  bool ended = false;  // it has stopped or was removed
+  // The runtime gives each event to only one of its subscribers, so this one may miss some.
+  bool shared = false;
+};
+
 class Runtime {
  public:
   template <class T>
@@ -205,6 +212,10 @@ class Runtime {
   // Sets the address range for this node's Pods; runtimes with a network configuration of their own
   // ignore it.
   virtual void set_pod_cidr(const std::string& cidr, Done<void> done) = 0;
+  // Calls `on_event` for each change of a sandbox or a container, and `done` when the stream ends.
+  // A runtime without events ends it at once, perhaps during this call, or stays silent. Only one
+  // stream can be open.
+  virtual void watch_events(std::function<void(const RuntimeEvent&)> on_event, Done<void> done) = 0;
 
   // Returns the sandbox's id.
   virtual void run_sandbox(const SandboxConfig& config, Done<std::string> done) = 0;

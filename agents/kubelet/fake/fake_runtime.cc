@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <string_view>
+#include <utility>
 
 namespace kubus::kubelet {
 namespace {
@@ -67,6 +68,22 @@ void FakeRuntime::answer(const char* operation, Done<T> done, std::function<Resu
       });
 }
 
+void FakeRuntime::after_latency(std::function<void()> call) {
+  int number = next_++;
+  answers_[number] = clock_.after(times_.call, [this, number, call = std::move(call)] {
+    auto keep = answers_.extract(number);
+    call();
+  });
+}
+
+// The event arrives before the answer of the operation that caused it.
+void FakeRuntime::publish(const std::string& id, bool ended) {
+  if (!on_event_ || events_ == FakeEvents::kSilent) return;
+  if (events_to_lose_ > 0) return void(--events_to_lose_);
+  after_latency(
+      std::bind_front(on_event_, RuntimeEvent{id, ended, events_ == FakeEvents::kShared}));
+}
+
 void FakeRuntime::note(std::string what) {
   if (remembers_) done_.push_back(std::move(what));
 }
@@ -94,6 +111,13 @@ void FakeRuntime::finish(ContainerStatus& c, int exit_code, const char* reason) 
   c.exit_code = exit_code;
   c.reason = reason;
   c.finished_at = clock_.wall_ns();
+  publish(c.id, true);
+}
+
+void FakeRuntime::away(bool on) {
+  away_ = on;
+  if (!on || !std::exchange(on_event_, nullptr)) return;
+  after_latency(std::bind_front(on_stream_end_, Error(Code::kUnavailable, "the runtime is away")));
 }
 
 // Returns the next address of the configured Pod network.
@@ -116,7 +140,9 @@ void FakeRuntime::end(const std::string& container, int exit_code, const char* r
 }
 
 void FakeRuntime::break_sandbox() {
-  for (auto& [id, s] : sandboxes_) s.ready = false;
+  for (auto& [id, s] : sandboxes_) {
+    if (std::exchange(s.ready, false)) publish(id, true);
+  }
   for (auto& [id, c] : containers_) {
     if (c.state == ContainerState::kRunning) finish(c, kKilled, "Error");
   }
@@ -150,6 +176,14 @@ void FakeRuntime::set_pod_cidr(const std::string& cidr, Done<void> done) {
   });
 }
 
+// The stream of an earlier kubelet is dropped.
+void FakeRuntime::watch_events(std::function<void(const RuntimeEvent&)> on_event, Done<void> done) {
+  if (!has_events()) return done(Error(Code::kInvalid, "the runtime has no events"));
+  if (away_) return answer<void>("watch events", std::move(done), [] { return Status(); });
+  on_event_ = std::move(on_event);
+  on_stream_end_ = std::move(done);
+}
+
 // ---- sandboxes ----
 
 void FakeRuntime::run_sandbox(const SandboxConfig& config, Done<std::string> done) {
@@ -164,6 +198,7 @@ void FakeRuntime::run_sandbox(const SandboxConfig& config, Done<std::string> don
         s.annotations = config.annotations;
         narrow_common(s.labels);
         sandboxes_[id] = std::move(s);
+        publish(id, false);
         if (remembers_) sandbox_configs_[config.name] = config;
         note("run sandbox " + config.name + " " + std::to_string(config.attempt));
         return id;
@@ -176,7 +211,7 @@ void FakeRuntime::stop_sandbox(const std::string& id, Done<void> done) {
     auto found = sandboxes_.find(id);
     if (found == sandboxes_.end()) return Status();
     if (found->second.ready) note("stop sandbox " + found->second.name);
-    found->second.ready = false;
+    if (std::exchange(found->second.ready, false)) publish(id, true);
     for (auto& [each, c] : containers_) {
       if (c.sandbox_id == id && c.state == ContainerState::kRunning) finish(c, kKilled, "Error");
     }
@@ -190,6 +225,7 @@ void FakeRuntime::remove_sandbox(const std::string& id, Done<void> done) {
     if (found == sandboxes_.end()) return Status();
     note("remove sandbox " + found->second.name);
     sandboxes_.erase(found);
+    publish(id, true);
     std::erase_if(containers_, [&](const auto& c) { return c.second.sandbox_id == id; });
     return Status();
   });
@@ -241,6 +277,7 @@ void FakeRuntime::create_container(const std::string& sandbox_id, const Containe
     c.image = c.image_ref = config.image;
     narrow_common(c.labels);
     containers_[id] = std::move(c);
+    publish(id, false);
     if (auto exit = exit_of(config, sandboxes_[sandbox_id].annotations)) planned_exits_[id] = *exit;
     if (remembers_) configs_[config.name] = config;
     note("create " + config.name + " " + std::to_string(config.attempt));
@@ -259,6 +296,7 @@ void FakeRuntime::start_container(const std::string& id, Done<void> done) {
         (*c)->state = ContainerState::kRunning;
         (*c)->started_at = clock_.wall_ns();
         note("start " + (*c)->name);
+        publish(id, false);
         end_by_itself(**c);
         return {};
       },
@@ -310,6 +348,7 @@ void FakeRuntime::remove_container(const std::string& id, Done<void> done) {
     if (!c) return Status();
     note("remove " + (*c)->name + " " + std::to_string((*c)->attempt));
     containers_.erase(id);
+    publish(id, true);
     exits_.erase(id);
     planned_exits_.erase(id);
     return Status();
@@ -325,6 +364,7 @@ void FakeRuntime::container_status(const std::string& id, Done<ContainerStatus> 
 }
 
 void FakeRuntime::list_containers(const Labels& labels, Done<std::vector<ContainerStatus>> done) {
+  ++lists_;
   answer<std::vector<ContainerStatus>>("list containers", std::move(done), [&] {
     std::vector<ContainerStatus> out;
     out.reserve(containers_.size());

@@ -30,6 +30,9 @@ struct FakeTimes {
   bus::Duration sandbox{}, start{}, pull{};           // in addition
 };
 
+// What a subscriber of events gets: an error, nothing, events that are marked as shared, or events.
+enum class FakeEvents : uint8_t { kNone, kSilent, kShared, kAll };
+
 class FakeRuntime : public Runtime {
  public:
   explicit FakeRuntime(bus::Clock& clock) : clock_(clock) {}
@@ -44,6 +47,7 @@ class FakeRuntime : public Runtime {
   void completes_tasks(bool on) { completes_tasks_ = on; }
   // False: it drops what has ended, and done(), configs() and execs() stay empty.
   void remembers(bool on) { remembers_ = on; }
+  void set_events(FakeEvents events) { events_ = events; }
 
   // ---- controls for tests ----
   void add_image(const std::string& name) { images_.insert(name); }
@@ -72,7 +76,10 @@ class FakeRuntime : public Runtime {
   void refuse_stops(bool on) { refuses_stops_ = on; }
   // Makes the next operation of that name ("start container") fail.
   void fail_next(const std::string& operation, Error error) { failures_[operation] = error; }
-  void away(bool on) { away_ = on; }
+  // Makes all calls fail, and ends the stream of events.
+  void away(bool on);
+  // Drops the next events.
+  void lose_events(int count) { events_to_lose_ = count; }
   // Sets the result of exec for a command's first word; the default is success.
   void answer_exec(const std::string& word, ExecResult result) { execs_[word] = result; }
   void hang_exec_of(const std::string& word) { hanging_.insert(word); }  // until its timeout
@@ -89,6 +96,8 @@ class FakeRuntime : public Runtime {
 
   // ---- observations ----
   size_t stops() const { return stops_; }  // requests, also refused ones
+  size_t lists() const { return lists_; }  // of containers, also failed ones
+  bool has_events() const { return events_ != FakeEvents::kNone; }
   // Operations that changed something, in order: "create web 0".
   const std::vector<std::string>& done() const { return done_; }
   size_t running() const;
@@ -106,6 +115,7 @@ class FakeRuntime : public Runtime {
   void version(Done<RuntimeVersion> done) override;
   void status(Done<RuntimeState> done) override;
   void set_pod_cidr(const std::string& cidr, Done<void> done) override;
+  void watch_events(std::function<void(const RuntimeEvent&)> on_event, Done<void> done) override;
   void run_sandbox(const SandboxConfig& config, Done<std::string> done) override;
   void stop_sandbox(const std::string& id, Done<void> done) override;
   void remove_sandbox(const std::string& id, Done<void> done) override;
@@ -146,6 +156,8 @@ class FakeRuntime : public Runtime {
   template <class T>
   void answer(const char* operation, Done<T> done, std::function<Result<T>()> work,
               bus::Duration besides = {});
+  void publish(const std::string& id, bool ended);
+  void after_latency(std::function<void()> call);
   void note(std::string what);
   void narrow_common(const Labels& labels);
   std::string next_ip() const;
@@ -171,7 +183,11 @@ class FakeRuntime : public Runtime {
   std::string pod_cidr_;
   std::vector<OpenedStream> streams_;
   bool away_ = false, never_ = false, refuses_stops_ = false;
-  size_t stops_ = 0;
+  size_t stops_ = 0, lists_ = 0;
+  FakeEvents events_ = FakeEvents::kNone;
+  int events_to_lose_ = 0;
+  std::function<void(const RuntimeEvent&)> on_event_;  // null: no stream is open
+  Done<void> on_stream_end_;
   std::map<std::string, ExecResult> execs_;
   std::set<std::string> hanging_;
   size_t execs_now_ = 0, most_execs_ = 0;

@@ -7,6 +7,9 @@ namespace {
 
 // The runtime starts together with the kubelet, so it may miss the first lists.
 constexpr uint64_t kListsDuringStart = 10;
+constexpr std::chrono::seconds kRareList{10};
+// How long polling lasts after a missed event, and when a runtime without events is asked again.
+constexpr std::chrono::minutes kPollAfterMiss{10}, kWatchAgain{1};
 
 std::string uid_of(const Labels& labels) {
   auto found = labels.find(kPodUid);
@@ -53,6 +56,7 @@ RuntimeView::RuntimeView(bus::Ports ports, Runtime& runtime, Labels labels, OnCh
 
 void RuntimeView::start(bus::Duration list_every) {
   list_every_ = list_every;
+  watch_at_ = poll_until_ = ports_.clock.now();
   list();
 }
 
@@ -99,9 +103,74 @@ void RuntimeView::drop_if_empty(const std::string& uid) {
   if (parts->second.sandboxes.empty() && parts->second.containers.empty()) parts_.erase(parts);
 }
 
+// ---- events ----
+
+void RuntimeView::watch() {
+  stream_ = EventStream::kSilent;
+  runtime_.watch_events(lifetime_.bind([this](const RuntimeEvent& event) { on_event(event); }),
+                        lifetime_.bind([this](const Status& status) { on_stream_end(status); }));
+}
+
+// The next list finds what the event can't be matched with, such as a sandbox that ended before the
+// answer to its start arrived.
+void RuntimeView::on_event(const RuntimeEvent& event) {
+  unsettled_ = true;
+  shares_events_ = event.shared;
+  if (event.ended) read_ended(event.id);
+  if (std::exchange(stream_, EventStream::kDelivering) == EventStream::kDelivering) return;
+  ports_.log.info("the runtime reports the events of containers");
+  list_at_once();  // the subscription may have begun after the last list
+}
+
+void RuntimeView::on_stream_end(const Status& status) {
+  const bool delivered = std::exchange(stream_, EventStream::kClosed) == EventStream::kDelivering;
+  const bool restarts = delivered || (!status && is_away(status.error()));
+  watch_at_ = ports_.clock.now() + (restarts ? list_every_ / 2 : bus::Duration(kWatchAgain));
+  if (delivered) list_at_once();
+}
+
+// An answer is ignored if the object was removed meanwhile.
+void RuntimeView::read_ended(const std::string& id) {
+  if (auto known = containers_.find(id); known != containers_.end()) {
+    known->second.end_reported = true;
+    runtime_.container_status(id, lifetime_.bind([this, id](Result<ContainerStatus> status) {
+      if (auto still = containers_.find(id); still != containers_.end())
+        on_container(id, still->second.status.sandbox_id, std::move(status));
+    }));
+  } else if (sandboxes_.contains(id)) {
+    runtime_.sandbox_status(id, lifetime_.bind([this, id](Result<SandboxStatus> status) {
+      if (sandboxes_.contains(id)) on_sandbox(id, std::move(status));
+    }));
+  }
+}
+
+// The event may also be merely late. Then the polling is needless, and does no harm.
+void RuntimeView::note_missed_end(const std::string& id) {
+  if (stream_ != EventStream::kDelivering || shares_events_) return;
+  const bus::Instant now = ports_.clock.now();
+  if (std::exchange(poll_until_, now + kPollAfterMiss) > now) return;
+  ports_.log.info("container " + id + " has ended without an event; polling the runtime");
+}
+
 // ---- lists ----
 
+bool RuntimeView::may_skip_list() const {
+  const bus::Instant now = ports_.clock.now();
+  return stream_ == EventStream::kDelivering && !shares_events_ && now >= poll_until_ && synced_ &&
+         !unsettled_ && listing_.status && now - listed_at_ < kRareList;
+}
+
+// A list in progress is followed by the next one after the usual interval.
+void RuntimeView::list_at_once() {
+  if (!synced_ || listing_.missing > 0) return;
+  timer_.reset();
+  list();
+}
+
 void RuntimeView::list() {
+  listed_at_ = ports_.clock.now();
+  unsettled_ = false;
+  if (stream_ == EventStream::kClosed && listed_at_ >= watch_at_) watch();
   listing_ = {.number = listing_.number + 1};
   uint64_t number = listing_.number;
   runtime_.list_sandboxes(labels_,
@@ -159,6 +228,10 @@ std::string RuntimeView::list_failure() const {
 }
 
 void RuntimeView::on_list_timeout() {
+  if (may_skip_list()) {
+    timer_ = ports_.clock.after(list_every_, [this] { on_list_timeout(); });
+    return;
+  }
   if (!synced_) note_outcome(listing_.status);  // no Pod starts until every status was read
   list();
 }
@@ -197,6 +270,7 @@ void RuntimeView::compare(const std::vector<ContainerStatus>& listed) {
       ++found;
       known->second.seen = listing_.number;
       if (known->second.status.state == c.state) continue;
+      if (c.state == ContainerState::kExited && !known->second.end_reported) note_missed_end(c.id);
     }
     ++pending_reads_;
     read_container(c, [this, number = listing_.number] { on_detail(number); });
@@ -209,11 +283,16 @@ void RuntimeView::compare(const std::vector<ContainerStatus>& listed) {
 void RuntimeView::read_sandbox(const std::string& id, std::function<void()> done) {
   runtime_.sandbox_status(
       id, lifetime_.bind([this, id, done = std::move(done)](Result<SandboxStatus> status) {
-        if (status) put(*std::move(status));
-        if (!status && status.error().code == Code::kNotFound) drop_sandbox(id);
-        if (!status && is_away(status.error())) listing_.status = status.error();
+        on_sandbox(id, std::move(status));
         done();
       }));
+}
+
+void RuntimeView::on_sandbox(const std::string& id, Result<SandboxStatus> status) {
+  unsettled_ = true;
+  if (status) return put(*std::move(status));
+  if (status.error().code == Code::kNotFound) drop_sandbox(id);
+  if (is_away(status.error())) listing_.status = status.error();
 }
 
 void RuntimeView::read_container(const ContainerStatus& known, std::function<void()> done) {
@@ -227,6 +306,7 @@ void RuntimeView::read_container(const ContainerStatus& known, std::function<voi
 
 void RuntimeView::on_container(const std::string& id, const std::string& sandbox_id,
                                Result<ContainerStatus> status) {
+  unsettled_ = true;
   if (!status.ok()) {
     if (status.error().code == Code::kNotFound) drop_container(id);
     if (is_away(status.error())) listing_.status = status.error();

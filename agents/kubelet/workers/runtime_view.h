@@ -1,5 +1,6 @@
 // The runtime's sandboxes and containers of this kubelet's Pods. Kept current by the results of
-// operations, and by periodic lists for changes that happen by themselves. Loop thread only.
+// operations, by the runtime's events, and by periodic lists. An event is only a reason to read a
+// status, so the order of events and answers doesn't matter. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -22,6 +23,8 @@ class RuntimeView {
 
   // Only objects with all of `labels` are seen.
   RuntimeView(bus::Ports ports, Runtime& runtime, Labels labels, OnChange on_change);
+  // Lists at that interval. Lists are rare only while nothing changes, and the stream of events has
+  // proved that it works.
   void start(bus::Duration list_every);
 
   // True after the first complete list.
@@ -49,6 +52,7 @@ class RuntimeView {
     T status;           // without its labels, which take more memory than all the rest
     std::string uid;    // of its Pod
     uint64_t seen = 0;  // the number of the last list that had it, or during which it was added
+    bool end_reported = false;  // by an event
   };
   // The ids of a Pod's sandboxes and containers.
   struct Parts {
@@ -63,7 +67,15 @@ class RuntimeView {
     int missing = 2;
     Status status;  // of both answers, and of the reads that follow
   };
+  enum class EventStream : uint8_t { kClosed, kSilent, kDelivering };
 
+  void watch();
+  void on_event(const RuntimeEvent& event);
+  void on_stream_end(const Status& status);
+  void read_ended(const std::string& id);
+  void note_missed_end(const std::string& id);
+  bool may_skip_list() const;
+  void list_at_once();
   void list();
   void on_sandboxes(uint64_t number, Result<std::vector<SandboxStatus>> found);
   void on_containers(uint64_t number, Result<std::vector<ContainerStatus>> found);
@@ -74,6 +86,7 @@ class RuntimeView {
   void compare(const std::vector<ContainerStatus>& listed);
   void read_sandbox(const std::string& id, std::function<void()> done);
   void read_container(const ContainerStatus& known, std::function<void()> done);
+  void on_sandbox(const std::string& id, Result<SandboxStatus> status);
   void on_container(const std::string& id, const std::string& sandbox_id,
                     Result<ContainerStatus> status);
   void put(SandboxStatus status);
@@ -98,6 +111,10 @@ class RuntimeView {
   std::string failure_;                // of the last list
   bus::Instant failing_since_;
   bus::Duration list_every_{};
+  EventStream stream_ = EventStream::kClosed;
+  bool shares_events_ = false;  // see RuntimeEvent
+  bool unsettled_ = false;      // an event or a status has arrived since the last list began
+  bus::Instant listed_at_, watch_at_, poll_until_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

@@ -228,6 +228,8 @@ void Cluster::equip(Machine& machine) {
   bus::Clock& clock = machine.host.ports().clock;
   machine.runtime = spec_.volumes ? make_slow_runtime(*this, machine)
                                   : std::make_unique<kubelet::FakeRuntime>(clock);
+  if (std::stoi(machine.name.substr(1)) <= spec_.event_nodes)
+    machine.runtime->set_events(kubelet::FakeEvents::kAll);
   machine.network = std::make_unique<kubelet::FakeNetwork>(clock);
   for (const char* image : {"web:1", "web:2", "web:3"}) machine.runtime->add_to_registry(image);
   machine.network->answer("/ready", 200);

@@ -55,6 +55,7 @@ struct ClusterSpec {
   int nodes = 3, schedulers = 1, controllers = 1, gateways = 1;
   int members = 0;  // of a replicated store; 0: a single one
   int cpus = 4;
+  int event_nodes = 0;   // the first machines, whose runtimes have a stream of events
   bool volumes = false;  // whether the machines can move volumes
   bool pools = false;    // whether they also have pools
   bool leases = false;   // whether they hold leases, by clocks that drift

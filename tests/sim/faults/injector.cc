@@ -255,7 +255,7 @@ void Injector::isolate(const Step& step) {
   repair_later(step, [change] { change(-1); });
 }
 
-// A container exits.
+// A container exits. One time in four, its event is lost.
 void Injector::end_container(const Step& step) {
   std::vector<std::pair<Machine*, std::string>> running;
   for (const auto& machine : cluster_.machines()) {
@@ -266,6 +266,8 @@ void Injector::end_container(const Step& step) {
   if (running.empty()) return;
   auto& [machine, name] = running[ports().random.below(running.size())];
   count(step, name + " on " + machine->name);
+  if (machine->runtime->has_events() && ports().random.below(4) == 0)
+    machine->runtime->lose_events(1);
   machine->runtime->end(name, static_cast<int>(ports().random.below(2)));
 }
 

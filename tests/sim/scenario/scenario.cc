@@ -195,6 +195,7 @@ Status read_cluster(const Step& step, ClusterSpec* out) {
                                                           {"controllers", &out->controllers},
                                                           {"gateways", &out->gateways},
                                                           {"cpus", &out->cpus},
+                                                          {"event-nodes", &out->event_nodes},
                                                           {"members", &out->members},
                                                           {"shared-percent", &out->shared_percent},
                                                           {"disk-mib", &out->disk_mib},
