@@ -107,10 +107,11 @@ void Keeper::keep_log(const std::string& uid, const RunLog& log) {
     std::string name =
         KeptName{true, log.container, log.start}.str() + file.substr(log.path.size());
     std::shared_ptr<std::ifstream> to_copy;
-    if (::link(file.c_str(), files_->path(uid, name).c_str()) != 0) {
+    const std::string source = resolve_log(file);
+    if (::link(source.c_str(), files_->path(uid, name).c_str()) != 0) {
       std::error_code code;
-      if (errno == EEXIST || std::filesystem::is_symlink(file, code)) continue;
-      to_copy = std::make_shared<std::ifstream>(file, std::ios::binary);
+      if (errno == EEXIST || std::filesystem::is_symlink(source, code)) continue;
+      to_copy = std::make_shared<std::ifstream>(source, std::ios::binary);
     }
     // Later files get later times, so that the end of a log stays longest.
     run([uid, name, to_copy, at = now++](KeptFiles& files) {

@@ -42,6 +42,7 @@ void LogKeeper::look_at(const Log& log) {
   std::error_code code;
   uintmax_t size = fs::file_size(log.path, code);
   if (code || size < limits_.file_bytes) return;
+  if (fs::is_symlink(log.path, code)) return;  // Docker rotates its logs itself
   std::vector<std::string> files = log_files_of(log.path);
   size_t most = std::max<size_t>(limits_.files, 2) - 1;  // in addition to the new one
   for (size_t i = 0; i + most < files.size(); ++i) fs::remove(files[i], code);
@@ -73,6 +74,14 @@ std::vector<std::string> log_files_of(const std::string& path) {
   std::sort(out.begin(), out.end());
   if (fs::exists(path, code)) out.push_back(path);
   return out;
+}
+
+std::string resolve_log(const std::string& path) {
+  std::error_code code;
+  const fs::path target = fs::read_symlink(path, code);
+  const std::string id = target.parent_path().filename();
+  const bool is_dockers = target.is_absolute() && target.filename() == id + "-json.log";
+  return is_dockers ? target.string() : path;
 }
 
 void remove_log(const std::string& path) {

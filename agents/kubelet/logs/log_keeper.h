@@ -46,6 +46,9 @@ class LogKeeper {
 
 // The files of a run's log, oldest first; `path` itself is last, if it exists.
 std::vector<std::string> log_files_of(const std::string& path);
+// Returns the target if `path` is cri-dockerd's link to a log of Docker, else `path`. Readers
+// follow no other link: a Pod that has mounted the logs could point one at any file of the node.
+std::string resolve_log(const std::string& path);
 void remove_log(const std::string& path);
 // Returns the last lines of a log in the runtime's format, without times, up to the given numbers
 // of lines and bytes. Leaves out the lines before `since_ns`.

@@ -1,9 +1,11 @@
 #include "agents/kubelet/logs/log_text.h"
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
 #include <chrono>
 #include <vector>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kubelet {
@@ -50,9 +52,27 @@ std::optional<int64_t> take_zone(std::string_view in) {
   return sign * (hours * 3600 + minutes * 60);
 }
 
+// {"log":"text\n","stream":"stdout","time":"…"}
+std::optional<LogEntry> parse_docker_entry(std::string_view line) {
+  boost::system::error_code ignored;
+  const boost::json::value entry = boost::json::parse(line, ignored);
+  const std::string_view time = text_in(entry, "time"), stream = text_in(entry, "stream");
+  std::string_view text = text_in(entry, "log");
+  if (time.empty() || (stream != "stdout" && stream != "stderr")) return std::nullopt;
+  LogEntry out;
+  out.partial = !text.ends_with('\n');
+  out.error = stream == "stderr";
+  if (!out.partial) text.remove_suffix(1);
+  out.decoded = std::make_shared<const std::string>(std::string(time).append(text));
+  out.time = std::string_view(*out.decoded).substr(0, time.size());
+  out.text = std::string_view(*out.decoded).substr(time.size());
+  return out;
+}
+
 }  // namespace
 
 std::optional<LogEntry> parse_log_entry(std::string_view line) {
+  if (line.starts_with("{\"")) return parse_docker_entry(line);
   LogEntry out;
   out.time = take_until(&line, ' ');
   std::string_view stream = take_until(&line, ' '), tags = take_until(&line, ' ');

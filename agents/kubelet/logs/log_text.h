@@ -1,9 +1,10 @@
-// The runtime's log format (one entry a line: time, stream, tag, text) and the options of `kubectl
-// logs`. Pure.
+// The runtime's log format (one entry a line: time, stream, tag, text; with Docker, a JSON object)
+// and the options of `kubectl logs`. Pure.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@ struct LogEntry {
   std::string_view time, text;
   bool partial = false;  // the line continues in the next entry of its stream
   bool error = false;    // its stream is stderr
+  std::shared_ptr<const std::string> decoded = {};  // holds the time and text of Docker's entry
 };
 
 // Parses an entry; `line` has no newline. nullopt: it is malformed.

@@ -37,7 +37,8 @@ std::string read_range(int descriptor, int64_t begin, int64_t end) {
 // the last time.
 int64_t offset_after(int descriptor, int64_t size, int64_t time_ns) {
   auto is_later = [&](std::string_view entry) {
-    return parse_log_time(entry.substr(0, entry.find(' '))).value_or(0) > time_ns;
+    const auto parsed = parse_log_entry(entry.substr(0, entry.find('\n')));
+    return parsed && parse_log_time(parsed->time).value_or(0) > time_ns;
   };
   for (int64_t begin = 0; begin < size;) {
     int64_t end = std::min(size, begin + static_cast<int64_t>(kTailChunk));
@@ -70,7 +71,7 @@ Result<LogFiles> LogFiles::open(const std::string& path) {
 }
 
 Status LogFiles::add(const std::string& path) {
-  int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+  int descriptor = ::open(resolve_log(path).c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
   if (descriptor < 0) return Error(Code::kNotFound, "there is no log at " + path);
   std::shared_ptr<const int> owned(new int(descriptor), [](const int* d) {
     ::close(*d);

@@ -38,6 +38,30 @@ TEST(LogText, EntriesAreParsed) {
     EXPECT_FALSE(parse_log_entry(bad)) << bad;
 }
 
+TEST(LogText, DockersEntriesAreParsed) {
+  auto docker = [](const std::string& log, const std::string& stream = "stdout") {
+    return R"({"log":")" + log + R"(","stream":")" + stream + R"(","time":"2026-11-23T10:00:00Z"})";
+  };
+  EXPECT_EQ(shown({.timestamps = true}, {docker("a \\\"b"), docker("e\\n", "stderr"), "{\"log\":",
+                                         docker("x\\n", "other"), docker("\\u003c\\n")}),
+            "2026-11-23T10:00:00Z e\n2026-11-23T10:00:00Z a \"b<\n");
+}
+
+TEST(LogText, OnlyALinkToALogOfDockerIsFollowed) {
+  namespace fs = std::filesystem;
+  std::string dir = testing::TempDir() + "links-XXXXXX";
+  fs::create_directory(fs::path(::mkdtemp(dir.data())) / "ab");
+  for (const char* name : {"/ab/ab-json.log", "/ab/secret"}) std::ofstream(dir + name) << "\n";
+  fs::create_symlink(dir + "/ab/ab-json.log", dir + "/0.log");
+  fs::create_symlink(dir + "/ab/secret", dir + "/1.log");
+  EXPECT_TRUE(LogFiles::open(dir + "/0.log"));
+  EXPECT_FALSE(LogFiles::open(dir + "/1.log"));
+  fs::remove(dir + "/ab/ab-json.log");
+  fs::create_symlink(dir + "/ab/secret", dir + "/ab/ab-json.log");
+  EXPECT_FALSE(LogFiles::open(dir + "/0.log"));
+  fs::remove_all(dir);
+}
+
 TEST(LogText, TimesInAnyZone) {
   EXPECT_EQ(parse_log_time("1970-01-01T00:00:01Z"), kSecond);
   EXPECT_EQ(parse_log_time("1970-01-01T01:00:00.5+01:00"), kSecond / 2);
