@@ -663,9 +663,12 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
                                 layout.pki("front-proxy.key")};
   more.insert(more.end(),
               {"--node-cert", layout.pki("node.crt"), "--node-key", layout.pki("node.key")});
-  if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
-  if (std::string shared = shared_api_address(layout); !shared.empty())
-    more.insert(more.end(), {"--listen", shared + port});
+  // Beside a listener on all addresses, the kernel refuses another one on its port.
+  if (c.listen != "0.0.0.0") {
+    if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
+    if (std::string shared = shared_api_address(layout); !shared.empty())
+      more.insert(more.end(), {"--listen", shared + port});
+  }
   if (c.guests) {
     more.insert(more.end(),
                 {"--guest-streams", c.address, "--guest-cert", layout.pki("guest-client.crt"),

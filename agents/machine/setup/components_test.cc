@@ -37,5 +37,12 @@ TEST(Components, ReserveThePortsOfKubusFromLoadBalancers) {
   std::filesystem::remove_all(layout.dir);
 }
 
+TEST(Components, GiveAGatewayOnAllAddressesNoOtherListener) {
+  const ClusterConfig config{.listen = "0.0.0.0", .address = "192.0.2.10"};
+  const ChildSpec gateway = gateway_of(config, Layout{"/nonexistent"});
+  EXPECT_THAT(gateway.argv, testing::Contains("0.0.0.0:6443"));
+  EXPECT_THAT(gateway.argv, testing::Contains("--listen").Times(1));
+}
+
 }  // namespace
 }  // namespace kubus::machine
