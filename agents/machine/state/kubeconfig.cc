@@ -20,6 +20,7 @@ std::string render_kubeconfig(const ClusterConfig& config, const Layout& layout,
       {"certificate-authority-data", encoded(ca_pem)},
       {"extensions", {{{"extension", std::move(bus)}, {"name", "kubus"}}}},
       {"server", "https://" + api_address + ":" + std::to_string(config.api_port)}};
+  if (config.bus_port == 0) cluster.erase("extensions");
   // Java's fabric8 client takes every "PRIVATE KEY" for an RSA key.
   json::object credentials{{"client-certificate-data", encoded(user.certificate_pem)},
                            {"client-key-data", encoded(pki::with_algorithm_label(user.key_pem))}};

@@ -1,5 +1,5 @@
 // The kubeconfig that `up` writes: one cluster, one user with a client certificate, and the address
-// of the bus in the cluster entry's extensions.
+// of the bus in the cluster entry's extensions, unless the bus has no port.
 #pragma once
 
 #include <string>
