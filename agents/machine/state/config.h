@@ -92,6 +92,7 @@ struct ClusterConfig {
   int64_t keep_volume_hours = 24;      // for the files of deleted claims; 0: they go at once
   int64_t pod_eviction_seconds = 300;  // for which new Pods tolerate a lost node by default
   bool replace_pods_early = false;     // the controllers read it from the ClusterSettings
+  bool unready_pods_early = false;     // likewise
   bool move_pods_at_shutdown = false;  // likewise
   bool test_requests = false;          // likewise
   bool measure_calls = false;          // the kubelets read it from there

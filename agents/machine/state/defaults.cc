@@ -74,6 +74,8 @@ const std::vector<NewDefault>& new_defaults() {
        "A host name stays with the first namespace that serves it, and a later one is refused"},
       {"0.5.0", "confine-namespaces", 0,
        "The namespaces that `kubus user` creates from now on are confined"},
+      {"0.5.0", "unready-pods-early", 0,
+       "Operators learn within seconds that the machine of a Pod has died, and fail over sooner"},
   };
   return kAll;
 }

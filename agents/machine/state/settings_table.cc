@@ -486,6 +486,10 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "on|off",
    "Whether Pods of rolling Deployments without data get a replacement within seconds after their "
    "machine has died (default: on for a new cluster)", 0, 0, {"on", "off"}},
+  {"unready-pods-early", "unreadyPodsEarly", field<&C::unready_pods_early>(), kCluster,
+   kWithRestart, "on|off",
+   "Whether the Pods of operators become unready within seconds after their machine has died, so "
+   "that databases fail over sooner (default: on for a new cluster)", 0, 0, {"on", "off"}},
   {"move-pods-at-shutdown", "movePodsAtShutdown", field<&C::move_pods_at_shutdown>(), kCluster,
    kWithRestart, "on|off",
    "Whether Pods of rolling Deployments without data get ready on other nodes before their machine "

@@ -6,6 +6,7 @@
 #include "services/common/kinds/policy/fenced_pods.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/controllers/controller.h"
+#include "services/controllers/nodelifecycle/plan.h"
 
 namespace kubus::controllers::fencedpods {
 namespace {
@@ -15,8 +16,8 @@ namespace {
 bool proves_end(const policy::FencedPod& fenced, const Object& object) {
   if (object.kind() == snapshots::kind()) {
     const snapshots::Snapshot snapshot(object);
-    return snapshot.id == fenced.standby && snapshot.node == fenced.node &&
-           snapshot.phase == snapshots::Phase::kReady;
+    return !fenced.standby.empty() && snapshot.id == fenced.standby &&
+           snapshot.node == fenced.node && snapshot.phase == snapshots::Phase::kReady;
   }
   return object.uid() != fenced.uid &&
          std::ranges::any_of(fenced.addresses, [&](const ip::Address& address) {
@@ -42,7 +43,7 @@ class FencedPods final : public Controller {
       }
     });
     nodes_.on_change([this](const kit::Informer::Change& c) {
-      if (c.now) return;
+      if (c.now && !(c.before && nodelifecycle::is_unreachable(c.before))) return;
       for (const auto& [key, fenced] : fenced_) reconciler_.add(key, revision_of(c));
     });
     for (kit::Informer* witnesses : {&pods_, &snapshots_}) {
@@ -61,8 +62,11 @@ class FencedPods final : public Controller {
     const auto fenced = policy::read_fenced_set(set);
     if (!fenced) return;
     auto is_proof = [&pod = *fenced](const auto& entry) { return proves_end(pod, entry.second); };
+    const Object node = nodes_.find("", fenced->node);
+    const bool has_returned =
+        node && fenced->standby.empty() && !nodelifecycle::is_unreachable(node);
     // No route leads to a removed node, and the next node may get its range.
-    if (!nodes_.find("", fenced->node) || std::ranges::any_of(snapshots_.all(), is_proof) ||
+    if (!node || has_returned || std::ranges::any_of(snapshots_.all(), is_proof) ||
         std::ranges::any_of(pods_.all(), is_proof))
       pass.remove(set.key(), set.uid());
   }

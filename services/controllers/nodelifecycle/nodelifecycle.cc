@@ -10,12 +10,15 @@
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/fenced_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/nodelifecycle/control_plane.h"
 #include "services/controllers/nodelifecycle/eviction.h"
 #include "services/controllers/nodelifecycle/heartbeats.h"
 #include "services/controllers/nodelifecycle/plan.h"
 #include "services/controllers/nodelifecycle/requested_taints.h"
+#include "services/controllers/owners.h"
 #include "services/controllers/pods.h"
 #include "services/history/inquiry/data_loss.h"
 
@@ -44,6 +47,18 @@ std::optional<int64_t> confirmed(const Object& node) {
   return latest;
 }
 
+// Resets the connections to the Pod. The operator's own would delay its failover by ten seconds.
+void fence(kit::Pass& pass, const Object& pod) {
+  boost::json::array addresses;
+  for (const ip::Family family : ip::kFamilies) {
+    const std::string address = pods::address_of(pod, family);
+    if (!address.empty()) addresses.emplace_back(address);
+  }
+  if (addresses.empty()) return;
+  pass.create(schema::builtin_kind("kubus.io", "addresssets"), policy::kFencedNamespace,
+              policy::new_fenced_set(pod, "", addresses));
+}
+
 }  // namespace
 
 class NodeLifecycle : public Controller {
@@ -69,6 +84,13 @@ class NodeLifecycle : public Controller {
   bool report_reach(kit::Pass& pass, const Object& node);
   EvictionState eviction_state(const Object& node);
   void request_permit(kit::Pass& pass, const Object& node);
+  // Whether this process finds the machine unreachable, and the Node says so. The verdict ends
+  // sooner than the condition, so the reports of a kubelet that has returned aren't overwritten.
+  bool is_down(std::string_view node) const;
+  // Whether the node's Pods may need an eviction, or a change of their readiness.
+  bool affects_pods(std::string_view node) const;
+  // Whether the Pod's machine is down, and an operator has a ready Pod that can take over.
+  bool awaits_failover(const Object& pod) const;
   void wake_pods(std::string_view node, Revision revision);
   void reconcile_pod(kit::Pass& pass);
   void evict(kit::Pass& pass, const Object& pod);
@@ -88,7 +110,7 @@ class NodeLifecycle : public Controller {
   TaintAges ages_;
   std::set<std::string, std::less<>> permitted_;  // nodes whose Pods may be evicted
   bool cancelled_ = false;                        // all nodes are unhealthy
-  bool replaces_early_ = false;
+  bool replaces_early_ = false, unready_early_ = false;
   bus::Instant last_tick_;
   kit::Recorder recorder_;
   kit::Reconciler node_reconciler_, pod_reconciler_;
@@ -220,23 +242,31 @@ void NodeLifecycle::on_pod(const kit::Informer::Change& change) {
   note_writer(change);
   if (!change.now) return;
   std::string_view node = node_of(change.now);
-  if (node.empty()) return;
-  bool relevant = !ages_.of(node).empty() ||
-                  heartbeats_.presence(node, ports_.clock.now()) == Presence::kSilent;
-  if (relevant) pod_reconciler_.add(key_of(change.now), revision_of(change));
+  if (!node.empty() && affects_pods(node))
+    pod_reconciler_.add(key_of(change.now), revision_of(change));
 }
 
 void NodeLifecycle::on_settings(const kit::Informer::Change& change) {
   replaces_early_ = replaces_pods_early(change.now);
+  unready_early_ = makes_pods_unready_early(change.now);
   for (const auto& [key, node] : nodes_.all()) {
     if (is_unreachable(node)) node_reconciler_.add(key.second, revision_of(change));
   }
 }
 
+bool NodeLifecycle::is_down(std::string_view name) const {
+  if (!reachability_ || reachability_->verdict(name) != Reach::kUnreachable) return false;
+  const Object node = nodes_.find("", name);
+  return node && is_unreachable(node);
+}
+
+bool NodeLifecycle::affects_pods(std::string_view node) const {
+  return !ages_.of(node).empty() || (unready_early_ && is_down(node)) ||
+         heartbeats_.presence(node, ports_.clock.now()) == Presence::kSilent;
+}
+
 void NodeLifecycle::wake_pods(std::string_view node, Revision revision) {
-  bool relevant = !ages_.of(node).empty() ||
-                  heartbeats_.presence(node, ports_.clock.now()) == Presence::kSilent;
-  if (!relevant) return;
+  if (!affects_pods(node)) return;
   for (const Object& pod : bound_.on_node(node)) pod_reconciler_.add(key_of(pod), revision);
 }
 
@@ -341,11 +371,29 @@ void NodeLifecycle::reconcile_pod(kit::Pass& pass) {
   if (evict_at) pass.again_after(*evict_at - now);
   if (ignored_taints && active(pod) && presence == Presence::kUnknown)
     pass.again_after(heartbeats_.until_silent(name, now));
-  if (presence != Presence::kSilent || !ready(pod)) return;
-  recorder_.warning(pod, "NodeNotReady", "Node is not ready", "", pass.cause());
-  pass.merge_patch(pod.key(),
-                   condition_patch(pod, {not_ready_condition()}, ports_.clock.wall_seconds()),
+  if (!ready(pod)) return;
+  auto condition = not_ready_condition();
+  if (presence == Presence::kSilent) {
+    recorder_.warning(pod, "NodeNotReady", "Node is not ready", "", pass.cause());
+  } else if (awaits_failover(pod)) {
+    condition["message"] = "The machine doesn't answer.";
+    fence(pass, pod);
+  } else {
+    return;
+  }
+  pass.merge_patch(pod.key(), condition_patch(pod, {condition}, ports_.clock.wall_seconds()),
                    "status", pod.uid(), pod.revision());
+}
+
+// Kubus' own controllers read the Node. An operator reads only its Pods, and would wait for 40 s.
+bool NodeLifecycle::awaits_failover(const Object& pod) const {
+  if (!unready_early_ || !is_down(node_of(pod))) return false;
+  const OwnerRef owner = controller_of(pod);
+  if (!owner || schema::builtin_registry().by_api_version(owner.api_version, owner.kind) != nullptr)
+    return false;
+  return std::ranges::any_of(bound_.owned_by(owner.uid), [&](const Object& other) {
+    return ready(other) && !is_down(node_of(other));
+  });
 }
 
 void NodeLifecycle::evict(kit::Pass& pass, const Object& pod) {

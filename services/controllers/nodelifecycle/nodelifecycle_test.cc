@@ -217,6 +217,105 @@ TEST_F(NodeLifecycleTest, ANodeWithABlockedTunnelGetsNeitherRequestsNorPods) {
   EXPECT_THAT(taints("n0"), IsEmpty());
 }
 
+// Machines with a heartbeat each second. The one named n0 can lose its power.
+struct OperatorPodsTest : NodeLifecycleTest, nodelifecycle::Prober {
+  struct Answer : nodelifecycle::Probe {
+    explicit Answer(std::function<bool()> is_on) : is_on(std::move(is_on)) {}
+    void send() override {}
+    nodelifecycle::ProbeResult result() override {
+      return is_on() ? nodelifecycle::ProbeResult::kEcho : nodelifecycle::ProbeResult::kNothing;
+    }
+    std::function<bool()> is_on;
+  };
+  std::unique_ptr<nodelifecycle::Probe> open(const nodelifecycle::ProbeTarget& target) override {
+    return std::make_unique<Answer>(
+        [this, target] { return is_on || target.address != "10.0.0.0"; });
+  }
+
+  void begin(bool setting) {
+    c.store.put(schema::builtin_kind("kubus.io", "clustersettings"), "",
+                json::object{{"metadata", {{"name", "cluster"}}},
+                             {"spec", {{"unreadyPodsEarly", setting}}}});
+    for (const std::string number : {"0", "1", "2"}) {
+      c.put("nodes", "",
+            R"({"metadata":{"name":"n)" + number +
+                R"("},"status":{"addresses":[{"type":"InternalIP",)"
+                R"("address":"10.0.0.)" +
+                number + R"("}],"conditions":[{"type":"Ready","status":"True"}]}})");
+    }
+    Options options{.client = c.client_options("controllers"), .identity = "controllers"};
+    options.settings.prober = this;
+    controllers = std::make_unique<Controllers>(c.host("controllers").ports(), std::move(options));
+    run_for(20);
+  }
+  void run_for(int count) {
+    const bus::Subjects subjects(ClusterName(c.client_options("x").cluster));
+    for (int i = 0; i < count; ++i) {
+      for (const std::string name : {"n0", "n1", "n2"}) {
+        if (is_on || name != "n0")
+          machines.bus.publish(subjects.heartbeat("node", name), bus::encode_node_heartbeat(false));
+      }
+      c.world.run_for(seconds(1));
+    }
+  }
+  void ready_pod(const std::string& name, const std::string& node, const std::string& api_version,
+                 const std::string& kind) {
+    const std::string address = "10.244.0." + std::to_string(++addresses);
+    c.put("pods", "d",
+          R"({"metadata":{"name":")" + name + R"(","ownerReferences":[{"apiVersion":")" +
+              api_version + R"(","kind":")" + kind + R"(","name":"owner","uid":"of-)" + kind +
+              R"(","controller":true}]},"spec":{"nodeName":")" + node +
+              R"(","containers":[{"name":"c","image":"i"}]},)"
+              R"("status":{"phase":"Running","podIP":")" +
+              address + R"(","podIPs":[{"ip":")" + address +
+              R"("}],)"
+              R"("conditions":[{"type":"Ready","status":"True"}]}})");
+  }
+  size_t fenced() {
+    return std::ranges::count_if(c.store.state().objects(), [](const auto& entry) {
+      return entry.first.kind->resource == "addresssets";
+    });
+  }
+  std::string readiness(const std::string& name) { return condition("pods", "d", name, "Ready"); }
+  void TearDown() override { controllers.reset(); }
+
+  bus::Ports machines = c.host("machines").ports();
+  bool is_on = true;
+  int addresses = 1;
+};
+
+TEST_F(OperatorPodsTest, BecomeUnreadyEarlyIfAnotherCanTakeOver) {
+  begin(true);
+  ready_pod("primary", "n0", "example.com/v1", "Database");
+  ready_pod("replica", "n1", "example.com/v1", "Database");
+  ready_pod("alone", "n0", "example.com/v1", "Cache");
+  ready_pod("beside", "n0", "example.com/v1", "Cache");
+  ready_pod("static-0", "n0", "v1", "Node");
+  ready_pod("static-1", "n1", "v1", "Node");
+  is_on = false;
+  run_for(4);
+  EXPECT_EQ(readiness("primary"), "False");
+  for (const char* name : {"replica", "alone", "beside", "static-0"})
+    EXPECT_EQ(readiness(name), "True") << name;
+  EXPECT_EQ(fenced(), 1U);
+  is_on = true;
+  run_for(1);
+  EXPECT_EQ(fenced(), 0U);
+  ready_pod("primary", "n0", "example.com/v1", "Database");
+  run_for(4);
+  EXPECT_EQ(readiness("primary"), "True") << "the kubelet's report stays";
+}
+
+TEST_F(OperatorPodsTest, StayReadyWithoutTheSetting) {
+  begin(false);
+  ready_pod("primary", "n0", "example.com/v1", "Database");
+  ready_pod("replica", "n1", "example.com/v1", "Database");
+  is_on = false;
+  run_for(20);
+  EXPECT_EQ(condition("nodes", "", "n0", "MachineUnreachable"), "True");
+  EXPECT_EQ(readiness("primary"), "True");
+}
+
 TEST_F(NodeLifecycleTest, HandlesANodeThatIsSilentForAWhile) {
   nodes(3);
   start();

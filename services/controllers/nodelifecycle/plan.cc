@@ -242,6 +242,10 @@ bool replaces_pods_early(const Object& cluster_settings) {
   return cluster_settings && flag_in(part_of(cluster_settings, "spec"), "replacePodsEarly");
 }
 
+bool makes_pods_unready_early(const Object& cluster_settings) {
+  return cluster_settings && flag_in(part_of(cluster_settings, "spec"), "unreadyPodsEarly");
+}
+
 std::optional<ReachChange> death_change(const Object& node, bool enabled, bool stays_away,
                                         int64_t now) {
   bool may_be_dead = enabled && is_unreachable(node);

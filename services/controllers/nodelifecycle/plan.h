@@ -51,6 +51,8 @@ std::optional<ReachChange> reach_change(const Object& node, Reach verdict, bool 
 
 // Whether the ClusterSettings, which may be empty, have replacePodsEarly.
 bool replaces_pods_early(const Object& cluster_settings);
+// The same for unreadyPodsEarly.
+bool makes_pods_unready_early(const Object& cluster_settings);
 // MachineDead begins if the machine `stays_away`, unless it was shut down or has only just returned
 // from the same state. It ends with MachineUnreachable, or when it is no longer `enabled`.
 std::optional<ReachChange> death_change(const Object& node, bool enabled, bool stays_away,

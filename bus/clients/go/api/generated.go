@@ -4850,6 +4850,7 @@ type ClusterSettingsSpec struct {
 	ExclusivePorts             bool              `json:"exclusivePorts,omitempty" fb:"58"`
 	ExclusiveHosts             bool              `json:"exclusiveHosts,omitempty" fb:"59"`
 	ConfineNamespaces          bool              `json:"confineNamespaces,omitempty" fb:"60"`
+	UnreadyPodsEarly           bool              `json:"unreadyPodsEarly,omitempty" fb:"61"`
 }
 
 type ClusterSettingsStatus struct {

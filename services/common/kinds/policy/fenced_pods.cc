@@ -8,7 +8,9 @@
 namespace kubus::policy {
 namespace {
 
-constexpr std::string_view kFencedPrefix = "fenced-", kFencedNode = "kubus.io/fenced-node",
+// A Pod can have a set of each kind.
+constexpr std::string_view kFencedPrefix = "fenced-", kUnreachablePrefix = "unreachable-";
+constexpr std::string_view kFencedNode = "kubus.io/fenced-node",
                            kFencedStandby = "kubus.io/fenced-standby";
 
 }  // namespace
@@ -18,7 +20,8 @@ boost::json::object new_fenced_set(const Object& pod, std::string_view standby,
   const std::string node = pod.field("spec.nodeName").value_or("");
   boost::json::object out;
   boost::json::object& meta = make_object(out, "metadata");
-  meta["name"] = std::string(kFencedPrefix).append(pod.uid());
+  meta["name"] =
+      std::string(standby.empty() ? kUnreachablePrefix : kFencedPrefix).append(pod.uid());
   make_object(meta, "annotations")[kFencedNode] = node;
   make_object(meta, "annotations")[kFencedStandby] = standby;
   make_object(out, "spec")["of"] = "the old pod " + namespaced_name(pod) + " on " + node;
@@ -27,11 +30,12 @@ boost::json::object new_fenced_set(const Object& pod, std::string_view standby,
 }
 
 std::optional<FencedPod> read_fenced_set(const Object& set) {
-  if (!set || set.ns() != kFencedNamespace || !set.name().starts_with(kFencedPrefix))
-    return std::nullopt;
+  if (!set || set.ns() != kFencedNamespace) return std::nullopt;
+  const auto prefix = set.name().starts_with(kFencedPrefix) ? kFencedPrefix : kUnreachablePrefix;
+  if (!set.name().starts_with(prefix)) return std::nullopt;
   const auto* spec = set.as<addresses::v1::AddressSet>()->spec();
   if (spec == nullptr) return std::nullopt;
-  FencedPod out{.uid = std::string(set.name().substr(kFencedPrefix.size())),
+  FencedPod out{.uid = std::string(set.name().substr(prefix.size())),
                 .node = std::string(set.annotation(kFencedNode).value_or("")),
                 .standby = std::string(set.annotation(kFencedStandby).value_or("")),
                 .addresses = {}};

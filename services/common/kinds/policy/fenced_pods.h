@@ -1,6 +1,7 @@
-// The Pods that a failover has deleted, and that may still run. Pure.
+// The Pods that a failover has deleted or an operator replaces, and that may still run. Pure.
 //
-// The switch creates an AddressSet for each, which outlasts the move and the Pod's namespace.
+// The switch creates an AddressSet for each, which outlasts the move and the Pod's namespace. For
+// an operator's Pod, the controller `nodelifecycle` creates it.
 // Proxies reject all packets to its addresses, and kubus-cni gives them to no other Pod. The
 // controller `fencedpods` deletes the set.
 #pragma once
@@ -20,7 +21,7 @@ inline constexpr const char* kFencedNamespace = "kube-public";
 
 struct FencedPod {
   std::string uid, node;
-  std::string standby;  // the uid of the VolumeStandby
+  std::string standby;  // the uid of the VolumeStandby; "": only while the node is unreachable
   std::vector<ip::Address> addresses;
 };
 
