@@ -95,11 +95,11 @@ class ArgoCD(GitOps):
         self.folder = provide("argo-cd")
         self.version = version_of(self.folder)
         files: dict[str, Path | str] = {f"/usr/local/bin/argocd-{name}": "argocd" for name in ("repo-server", "application-controller", "applicationset-controller")}
-        files["/usr/local/bin/argocd"] = tool("gitops") / "argocd"
+        files["/usr/local/bin/argocd"] = tool("argocd") / "argocd"
         root = debian_root("git gpg gpg-agent tini")
         # The module's files aren't executable.
         shutil.copyfile(self.folder / "source/hack/gpg-wrapper.sh", wrapper := self.folder / "bin/gpg-wrapper.sh")
-        shutil.copystat(tool("gitops") / "argocd", wrapper)
+        shutil.copystat(tool("argocd") / "argocd", wrapper)
         image("argoproj/argocd", {**files, "/usr/local/bin/gpg-wrapper.sh": wrapper}, ["tini", "--"], 999, root)
         image("docker/library/redis", {}, ["redis-server"], 999, debian_root("redis-server"))
 
