@@ -141,9 +141,9 @@ Object of_metadata(const Object& object) {
   std::vector<flatbuffers::Offset<flatbuffers::String>> finalizers;
   for (size_t i = 0; from.finalizers() && i < from.finalizers()->size(); ++i)
     finalizers.push_back(text(from.finalizers()->Get(static_cast<flatbuffers::uoffset_t>(i))));
-  // The controller of token Secrets needs these two.
+  // The controller of token Secrets needs these. They are sorted.
   std::vector<flatbuffers::Offset<meta::v1::StringEntry>> annotations;
-  for (std::string_view key : {token::kAccountName, token::kFilledFor}) {  // sorted
+  for (std::string_view key : {token::kAccountName, token::kFormerFilledFor, token::kFilledFor}) {
     if (auto value = object.annotation(key))
       annotations.push_back(
           meta::v1::CreateStringEntry(fbb, fbb.CreateString(key), fbb.CreateString(*value)));

@@ -18,8 +18,11 @@ inline constexpr std::string_view kSecretType = "kubernetes.io/service-account-t
 // Their annotations. Users set the first one.
 inline constexpr std::string_view kAccountName = "kubernetes.io/service-account.name";
 inline constexpr std::string_view kAccountUid = "kubernetes.io/service-account.uid";
-// The uid of the account for which the store filled the Secret; empty until then.
-inline constexpr std::string_view kFilledFor = "kubus.io/filled-for";
+// The uid of the account for which the store filled the Secret; empty until then. Tools like
+// OpenTofu report each annotation outside kubernetes.io as a drift.
+inline constexpr std::string_view kFilledFor = "kubus.kubernetes.io/filled-for";
+// Its name in 0.4.0. It has precedence, because the store removes it when it sets kFilledFor.
+inline constexpr std::string_view kFormerFilledFor = "kubus.io/filled-for";
 // During a rotation of the key: previous_token_digest(), so that copies of the Secret's previous
 // token work as long as the old key.
 inline constexpr std::string_view kPreviousToken = "kubus.io/previous-token";

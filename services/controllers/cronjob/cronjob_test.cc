@@ -47,7 +47,7 @@ TEST(CronJobs, ListWhatRuns) {
 
 std::string failed_run(const JobWorld& w) {
   const std::string_view text =
-      w.all("cronjobs").at(0).annotation("kubus.io/failed-run").value_or("");
+      w.all("cronjobs").at(0).annotation("kubus.kubernetes.io/failed-run").value_or("");
   return std::string(text.substr(0, text.find(' ')));
 }
 

@@ -219,8 +219,10 @@ class CronPlanner {
     int64_t last = parse_time_text(text_in(status_, "lastScheduleTime"))
                        .value_or(o_.cron_job.meta().creation_timestamp().value_or(now_));
     last = unless_ahead(last);
-    if (auto changed = parse_time_text(o_.cron_job.annotation(cron::kChangedAt).value_or("")))
-      last = std::max(last, unless_ahead(*changed));
+    for (std::string_view key : {cron::kChangedAt, cron::kFormerChangedAt}) {
+      if (auto changed = parse_time_text(o_.cron_job.annotation(key).value_or("")))
+        last = std::max(last, unless_ahead(*changed));
+    }
     cron::Schedule::Missed missed = schedule->missed(last, now_, *o_.zone);
     plan_.next_start = schedule->next(missed.latest.value_or(last), *o_.zone);
     if (!missed.latest) return;

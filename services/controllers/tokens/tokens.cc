@@ -2,6 +2,7 @@
 // their account. It reads no values of Secrets. Loop thread only.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,8 +17,13 @@ namespace {
 
 constexpr bus::Duration kConfirmRetry = std::chrono::seconds(1);
 
+std::optional<std::string_view> filled_for(const Object& secret) {
+  auto former = secret.annotation(token::kFormerFilledFor);
+  return former ? former : secret.annotation(token::kFilledFor);
+}
+
 bool may_hold_token(const Object& secret) {
-  return secret.annotation(token::kFilledFor) || secret.annotation(token::kAccountName);
+  return filled_for(secret) || secret.annotation(token::kAccountName);
 }
 
 std::vector<Object> in_namespace(const kit::Informer& informer, std::string_view ns) {
@@ -82,7 +88,7 @@ void TokenSecrets::on_account(const kit::Informer::Change& change) {
 void TokenSecrets::reconcile(kit::Pass& pass) {
   Object secret = find(secrets_, pass.key());
   if (!secret || secret.terminating() || !may_hold_token(secret)) return;
-  std::string account_uid(secret.annotation(token::kFilledFor).value_or(""));
+  std::string account_uid(filled_for(secret).value_or(""));
   // The store fills it with any change. It writes nothing if the type or the account doesn't fit.
   if (account_uid.empty()) return pass.merge_patch(secret.key(), "{}", "", secret.uid());
   for (const Object& account : in_namespace(accounts_, secret.ns())) {

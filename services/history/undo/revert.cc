@@ -11,6 +11,7 @@
 #include "schemas/lib/codec/member.h"
 #include "services/common/kinds/pods/stamps.h"
 #include "services/history/inquiry/fields.h"
+#include "services/history/undo/step.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -184,9 +185,13 @@ Reverted revert(const schema::TypeInfo& type, const json::value& before, const j
   json::value was = user_part_of(before), became = user_part_of(after);
   for (std::string_view key : pods::kStamps) {
     const json::value* stamp = member(member(member(&now, "metadata"), "annotations"), key);
-    if (stamp == nullptr) continue;
-    for (json::value* version : {&was, &became})
-      make_object(make_object(version->as_object(), "metadata"), "annotations")[key] = *stamp;
+    for (json::value* version : {&was, &became}) {
+      if (stamp == nullptr) {
+        erase_members(version, {"metadata", "annotations"}, {key});
+      } else {
+        make_object(make_object(version->as_object(), "metadata"), "annotations")[key] = *stamp;
+      }
+    }
   }
   Maybe value = Reverter(type, &out.conflicts).object(&type, &was, &became, &now, "");
   out.value = *std::move(value);

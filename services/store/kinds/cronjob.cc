@@ -38,11 +38,11 @@ void check_job_template(const Checked& job) {
 // "" : the schedule was never changed.
 void set_change_time(json::object& object, const std::string& time) {
   json::object& meta = make_object(object, "metadata");
-  if (!time.empty()) {
-    make_object(meta, "annotations")[cron::kChangedAt] = time;
-  } else if (json::object* annotations = object_at(meta, "annotations")) {
-    annotations->erase(cron::kChangedAt);
+  if (json::object* annotations = object_at(meta, "annotations")) {
+    annotations->erase(cron::kFormerChangedAt);
+    if (time.empty()) annotations->erase(cron::kChangedAt);
   }
+  if (!time.empty()) make_object(meta, "annotations")[cron::kChangedAt] = time;
 }
 
 class CronJob final : public KindBehaviour {
@@ -58,7 +58,9 @@ class CronJob final : public KindBehaviour {
     const json::object &old = object_in(before, "spec"), &spec = object_in(after, "spec");
     const json::object& annotations = object_in(object_in(before, "metadata"), "annotations");
     bool kept = same(old, spec, "schedule") && same(old, spec, "timeZone");
-    set_change_time(after, kept ? std::string(text_in(annotations, cron::kChangedAt))
+    std::string_view key =
+        annotations.contains(cron::kFormerChangedAt) ? cron::kFormerChangedAt : cron::kChangedAt;
+    set_change_time(after, kept ? std::string(text_in(annotations, key))
                                 : codec::format_time(ctx.now_unix_seconds));
   }
 

@@ -30,8 +30,11 @@ class Secret final : public KindBehaviour {
  public:
   void prepare_create(Context&, json::object& object) const override {
     merge_text(object);
-    if (text_in(object, "type") == token::kSecretType)
-      make_object(make_object(object, "metadata"), "annotations")[token::kFilledFor] = "";
+    if (text_in(object, "type") == token::kSecretType) {
+      json::object& annotations = make_object(make_object(object, "metadata"), "annotations");
+      annotations.erase(token::kFormerFilledFor);
+      annotations[token::kFilledFor] = "";
+    }
     unmark_copy(object);
   }
   void prepare_update(Context&, const json::object& before, json::object& after) const override {
@@ -61,8 +64,9 @@ class Secret final : public KindBehaviour {
   static void unmark_copy(json::object& object) {
     json::object* metadata = object_at(object, "metadata");
     json::object* annotations = metadata ? object_at(*metadata, "annotations") : nullptr;
-    if (annotations && text_in(object, "type") != token::kSecretType)
-      annotations->erase(token::kFilledFor);
+    if (annotations == nullptr || text_in(object, "type") == token::kSecretType) return;
+    annotations->erase(token::kFilledFor);
+    annotations->erase(token::kFormerFilledFor);
   }
 
   static void merge_text(json::object& object) {

@@ -73,6 +73,7 @@ Step fill_token_secret(Scope& s, Draft* draft) {
   if (!fresh && !known.empty() && known != account.uid()) return {};
   annotations[token::kAccountUid] = account.uid();
   annotations[token::kFilledFor] = account.uid();
+  annotations.erase(token::kFormerFilledFor);
   auto put = [&](std::string_view key, std::string_view text) {
     kinds::make_object(secret, "data")[key] = codec::base64(as_bytes(text));
   };

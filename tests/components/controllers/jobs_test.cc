@@ -159,6 +159,10 @@ TEST(JobsOnAStore, DoNotStartForATimeBeforeTheScheduleChanged) {
   ASSERT_TRUE(w.api.patch("cronjobs", "default", "c", R"({"metadata":{"annotations":null}})"));
   w.run();
   EXPECT_EQ(w.names("jobs", "default").size(), 0U);
+  // OpenTofu reports any other annotation in each plan.
+  boost::json::value annotations = w.api.get("cronjobs", "default", "c").at("metadata.annotations");
+  for (const auto& annotation : annotations.as_object())
+    EXPECT_TRUE(annotation.key().contains("kubernetes.io/")) << annotation.key();
   ASSERT_TRUE(schedule(5));
   w.run(minutes(3));
   EXPECT_EQ(w.names("jobs", "default").size(), 1U);

@@ -59,6 +59,29 @@ TEST(TokenSecrets, AreFilledOnceTheirAccountExists) {
   EXPECT_EQ(w.revision(), revision);
 }
 
+// OpenTofu reports any other annotation in each plan.
+TEST(TokenSecrets, HaveOnlyAnnotationsOfKubernetes) {
+  TokenWorld w;
+  w.create_account();
+  ASSERT_TRUE(w.create_secret("t", kTokenType));
+  ASSERT_NE(w.value("token"), "");
+  ASSERT_TRUE(w.api.patch("secrets", "default", "t",
+                          R"({"metadata":{"annotations":{"kubus.io/filled-for":""}}})"));
+  boost::json::value annotations = w.api.get("secrets", "default", "t").at("metadata.annotations");
+  for (const auto& annotation : annotations.as_object())
+    EXPECT_TRUE(annotation.key().contains("kubernetes.io/")) << annotation.key();
+}
+
+TEST(TokenSecrets, EndWithTheAccountThatAnEarlierReleaseHasRecorded) {
+  TokenWorld w;
+  ASSERT_TRUE(w.create_secret("t", kTokenType));
+  w.run();
+  ASSERT_TRUE(w.api.patch("secrets", "default", "t",
+                          R"({"metadata":{"annotations":{"kubus.io/filled-for":"deleted"}}})"));
+  w.run();
+  EXPECT_EQ(w.names("secrets", "default"), Names{});
+}
+
 TEST(TokenSecrets, ShowNoTokenToTheirCreator) {
   TokenWorld w;
   w.create_account();

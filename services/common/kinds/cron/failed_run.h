@@ -15,7 +15,7 @@
 namespace kubus::cron {
 
 // An annotation with the outcome and the time, as in "Failed 2027-01-31T08:00:00Z".
-inline constexpr std::string_view kFailedRun = "kubus.io/failed-run";
+inline constexpr std::string_view kFailedRun = "kubus.kubernetes.io/failed-run";
 
 struct FailedRun {
   enum class Outcome : uint8_t {

@@ -12,8 +12,11 @@
 namespace kubus::cron {
 
 // The annotation of a CronJob with the time at which its schedule or zone was last changed. The
-// store sets it; no Job starts for an earlier time.
-inline constexpr std::string_view kChangedAt = "kubus.io/schedule-changed";
+// store sets it; no Job starts for an earlier time. Tools like OpenTofu report each annotation
+// outside kubernetes.io as a drift.
+inline constexpr std::string_view kChangedAt = "kubus.kubernetes.io/schedule-changed";
+// Its name in 0.4.0. It has precedence, because the store removes it when it sets kChangedAt.
+inline constexpr std::string_view kFormerChangedAt = "kubus.io/schedule-changed";
 
 class Schedule {
  public:

@@ -11,6 +11,6 @@ namespace kubus::pods {
 // Counts the templates of a DaemonSet. Older clients know rollouts by it.
 inline constexpr std::string_view kTemplateGeneration = "deprecated.daemonset.template.generation";
 
-inline constexpr std::array kStamps{kTemplateGeneration, cron::kChangedAt};
+inline constexpr std::array kStamps{kTemplateGeneration, cron::kChangedAt, cron::kFormerChangedAt};
 
 }  // namespace kubus::pods
