@@ -43,8 +43,8 @@ path = "/api/v1/namespaces/default/pods/tool/"
 for protocol in (None, "channel.k8s.io", "base64.channel.k8s.io"):
     socket = connect(path + "exec?command=echo&command=hello&stdout=1", [protocol] if protocol else [])
     expected = b"1" + base64.b64encode(b"hello\n") if protocol and "base64" in protocol else b"\1hello\n"
-    message = socket.recv()
-    assert (message if isinstance(message, bytes) else message.encode()) == expected, (protocol, message)
+    messages = [message if isinstance(message, bytes) else message.encode() for message in (socket.recv(), socket.recv())]
+    assert messages == [expected[:1], expected], (protocol, messages)
 for protocol in (None, "binary.k8s.io", "base64.binary.k8s.io"):
     message = connect(path + "log", [protocol] if protocol else []).recv()
     text = base64.b64decode(message) if protocol and "base64" in protocol else message

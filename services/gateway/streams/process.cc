@@ -51,6 +51,11 @@ const ChannelProtocol* process_protocol(const HttpRequest& request) {
   return is_websocket(request) ? choose_channel_protocol(request) : choose_spdy_channels(request);
 }
 
+uint8_t first_output_channel(const HttpRequest& request) {
+  if (request.query_flag("stdout")) return kStdout;
+  return request.query_flag("stderr") ? kStderr : kStatus;
+}
+
 class ProcessAnswer : public std::enable_shared_from_this<ProcessAnswer> {
  public:
   ProcessAnswer(std::shared_ptr<Exchange> exchange, ResourcePath path)
@@ -75,8 +80,14 @@ class ProcessAnswer : public std::enable_shared_from_this<ProcessAnswer> {
 
  private:
   void on_opened() {
-    socket_ = is_websocket(exchange_->request()) ? exchange_->upgrade(protocol_.name)
-                                                 : accept_spdy_channels(*exchange_, protocol_);
+    if (is_websocket(exchange_->request())) {
+      const uint8_t channel = first_output_channel(exchange_->request());
+      socket_ = exchange_->upgrade(protocol_.name);
+      // As in Kubernetes, an empty message confirms the connection. Headlamp waits for it.
+      send_on_channel(*socket_, protocol_, channel, "");
+    } else {
+      socket_ = accept_spdy_channels(*exchange_, protocol_);
+    }
     WebSocket::Handlers h;
     h.message = [weak = weak_from_this()](std::string_view part, bool begins) {
       if (auto self = weak.lock()) self->on_message(part, begins);

@@ -81,8 +81,9 @@ struct StreamsTest : testing::Test {
   FakeDialer::Kubelet& kubelet(size_t i = 0) { return *dialer.kubelets.at(i); }
 
   std::shared_ptr<FakeExchange> process(
-      const char* protocols = "v4.channel.k8s.io, v5.channel.k8s.io") {
-    auto e = open_exchange("GET", "/exec?stdin=true");
+      const char* protocols = "v4.channel.k8s.io, v5.channel.k8s.io",
+      std::string_view target = "/exec?stdin=true&stdout=true") {
+    auto e = open_exchange("GET", target);
     e->r.headers = {{"upgrade", "websocket"}, {"sec-websocket-protocol", protocols}};
     answer_process(dialer, {}, e, path);
     kubelet().end->open();
@@ -164,7 +165,7 @@ TEST_F(StreamsTest, ChannelsOfAProcess) {
   run();
   EXPECT_EQ(kubelet().in, "typed");
   EXPECT_EQ(kubelet().sizes, "{\"Width\":1}\n");
-  EXPECT_EQ(socket.sent, (std::vector<std::string>{"\1out", "\2err"}));
+  EXPECT_EQ(socket.sent, (std::vector<std::string>{"\1", "\1out", "\2err"}));
   EXPECT_FALSE(kubelet().closed);
   socket.receive(std::string("\xff\0", 2));
   run();
@@ -204,7 +205,7 @@ TEST_F(StreamsTest, ChannelsInBase64) {
   kubelet().end->write(Channel::kErr, "typed");
   run();
   EXPECT_EQ(kubelet().in, "typedtyp");
-  EXPECT_EQ(e->socket->texts, std::vector<std::string>{"2dHlwZWQ="});
+  EXPECT_EQ(e->socket->texts, (std::vector<std::string>{"1", "2dHlwZWQ="}));
   EXPECT_TRUE(e->socket->sent.empty());
 }
 
@@ -222,8 +223,20 @@ TEST_F(StreamsTest, ClientsBeforeVersion4GetOnlyAnErrorsText) {
   auto e = process("channel.k8s.io");
   kubelet().end->end({});
   run();
-  EXPECT_TRUE(e->socket->sent.empty());
+  EXPECT_EQ(e->socket->sent, std::vector<std::string>{"\1"});
   EXPECT_TRUE(e->socket->closed);
+}
+
+TEST_F(StreamsTest, AnEmptyMessageConfirmsTheConnectionToASilentProcess) {
+  for (auto [target, message] :
+       {std::pair("/attach?stdout=1&stderr=1", "\1"), std::pair("/attach?stderr=1", "\2"),
+        std::pair("/attach?stdin=1", "\3")}) {
+    auto e = process("v4.channel.k8s.io", target);
+    EXPECT_EQ(e->socket->sent, std::vector<std::string>{message}) << target;
+    kubelet().end->end({});
+    run();
+    dialer.kubelets.clear();
+  }
 }
 
 TEST_F(StreamsTest, ALogOverAWebSocket) {
