@@ -12,9 +12,13 @@ namespace {
 constexpr char kNoDockerContainer[] = "No such container: ";
 constexpr char kDockerIsAway[] = "Cannot connect to the Docker daemon";
 
-void count_operation(std::string what, bool failed) {
+metrics::Labels operation_labels(std::string what) {
   std::replace(what.begin(), what.end(), ' ', '_');
-  metrics::Labels labels{{"operation_type", what}};
+  return {{"operation_type", what}};
+}
+
+void count_operation(const char* what, bool failed) {
+  const metrics::Labels labels = operation_labels(what);
   metrics::counter("kubelet_runtime_operations_total", "Calls of the runtime and of plugins.",
                    labels)
       .Increment();
@@ -76,6 +80,12 @@ GrpcCalls::~GrpcCalls() {
   for (const auto& pending : outstanding_) pending->context.TryCancel();
   queue_.Shutdown();
   thread_.join();
+}
+
+void GrpcCalls::observe_duration(const char* what, std::chrono::nanoseconds took) {
+  metrics::observe(metrics::durations("kubelet_runtime_operations_duration_seconds",
+                                      "Time until a call's answer.", operation_labels(what)),
+                   took);
 }
 
 void GrpcCalls::wait_for_answers(const Lifetime::Watch& owner) {

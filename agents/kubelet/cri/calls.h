@@ -79,9 +79,11 @@ class GrpcCalls {
   template <class Response>
   struct Typed : Pending {
     void complete() override {
+      observe_duration(what, std::chrono::steady_clock::now() - began);
       if (status.ok()) return finish(&response);
       finish(error_of(status, what));
     }
+    std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
     std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> reader;
     Response response;
     std::function<void(Result<Response*>)> finish;
@@ -103,6 +105,7 @@ class GrpcCalls {
     std::function<void(Status)> finish;
   };
 
+  static void observe_duration(const char* what, std::chrono::nanoseconds took);
   void wait_for_answers(const Lifetime::Watch& owner);
 
   Post post_;

@@ -52,6 +52,16 @@ void read_unified_disks(const std::string& file, CgroupStats* out) {
   }
 }
 
+// Reads lines of "some avg10=0.00 avg60=0.00 avg300=0.00 total=1".
+Counts read_pressure(const std::string& file) {
+  Counts out;
+  std::ifstream in(file);
+  for (std::string extent, averages, total;
+       in >> extent >> averages >> averages >> averages >> total;)
+    out[extent] = count_of(total.substr(total.find('=') + 1));
+  return out;
+}
+
 void read_unified(const std::string& dir, CgroupStats* out) {
   Counts cpu = read_counts(dir + "/cpu.stat"), memory = read_counts(dir + "/memory.stat");
   Counts events = read_counts(dir + "/memory.events");
@@ -81,6 +91,9 @@ void read_unified(const std::string& dir, CgroupStats* out) {
   out->oom_kills = events["oom_kill"];
   out->threads = read_count(dir + "/pids.current");
   read_unified_disks(dir + "/io.stat", out);
+  out->cpu_pressure = read_pressure(dir + "/cpu.pressure");
+  out->memory_pressure = read_pressure(dir + "/memory.pressure");
+  out->io_pressure = read_pressure(dir + "/io.pressure");
 }
 
 // Lines of "8:0 Read 1".

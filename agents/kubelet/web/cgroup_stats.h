@@ -22,6 +22,8 @@ struct CgroupStats {
   uint64_t limit_hits = 0, oom_kills = 0, faults = 0, major_faults = 0;
   uint64_t processes = 0, threads = 0;
   std::map<std::string, Counts> disks;  // by "MAJOR:MINOR": rbytes, wbytes, rios, wios
+  // The time that "some" or all ("full") processes have waited, in µs. Only version 2 reports it.
+  Counts cpu_pressure = {}, memory_pressure = {}, io_pressure = {};
 };
 
 // Returns the statistics of the cgroups whose names contain one of the container ids, by id.

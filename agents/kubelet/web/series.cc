@@ -90,6 +90,19 @@ constexpr auto kQuotaSeries = std::to_array<CgroupSeries>({
      &CgroupStats::throttled_periods},
 });
 
+struct PressureSeries {
+  const char *waiting, *stalled;
+  Counts CgroupStats::*field;
+};
+constexpr auto kPressureSeries = std::to_array<PressureSeries>({
+    {"container_pressure_cpu_waiting_seconds_total", "container_pressure_cpu_stalled_seconds_total",
+     &CgroupStats::cpu_pressure},
+    {"container_pressure_memory_waiting_seconds_total",
+     "container_pressure_memory_stalled_seconds_total", &CgroupStats::memory_pressure},
+    {"container_pressure_io_waiting_seconds_total", "container_pressure_io_stalled_seconds_total",
+     &CgroupStats::io_pressure},
+});
+
 // Dashboards select containers by container!="" and the network of Pods by image!="".
 std::string cadvisor_labels(const PodSnapshot& pod, const ContainerSnapshot& c,
                             std::string_view cgroup) {
@@ -131,6 +144,17 @@ void add_disk_series(const NodeSnapshot& node, const std::string& labels, const 
   }
 }
 
+void add_pressure_series(const std::string& labels, const CgroupStats& s, SeriesText* out) {
+  for (const PressureSeries& series : kPressureSeries) {
+    for (const auto& [extent, microseconds] : s.*series.field) {
+      const double seconds = static_cast<double>(microseconds) / 1e6;
+      if (extent == "some")
+        out->add(series.waiting, "Time that a process waited.", labels, seconds);
+      if (extent == "full") out->add(series.stalled, "Time that all waited.", labels, seconds);
+    }
+  }
+}
+
 void add_container_series(const NodeSnapshot& node, const std::string& labels,
                           const ContainerSnapshot& c, SeriesText* out) {
   const CgroupStats& s = c.cgroup;
@@ -154,6 +178,7 @@ void add_container_series(const NodeSnapshot& node, const std::string& labels,
   out->add("container_last_seen", "Time of this measurement, in unix seconds.", labels,
            in_seconds(node.at));
   add_disk_series(node, labels, s, out);
+  add_pressure_series(labels, s, out);
   if (c.name.empty() || node.incomplete) return;
   out->add("container_fs_usage_bytes", "Size of the container's own files, without volumes.",
            labels, c.own_files.bytes);

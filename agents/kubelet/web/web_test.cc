@@ -94,6 +94,20 @@ NodeSnapshot snapshot_at(int64_t second, const std::string& id, uint64_t cpu_sec
   return node;
 }
 
+TEST_F(CgroupFiles, PressureIsReportedOnlyWhereTheKernelMeasuresIt) {
+  put("", {{"cgroup.controllers", "cpu memory"}});
+  put("/k8s.io/" + id_, {{"cpu.stat", "usage_usec 1\n"},
+                         {"io.pressure",
+                          "some avg10=0.00 avg60=1.00 avg300=0.00 total=2500000\n"
+                          "full avg10=0.00 avg60=0.00 avg300=0.00 total=500000\n"}});
+  NodeSnapshot node = snapshot_at(110, "c1", 5);
+  node.pods[0].containers[1].cgroup = read_cgroups(root_, {id_}).at(id_);
+  std::string text = cadvisor_metrics(node);
+  EXPECT_THAT(text, testing::ContainsRegex("_io_waiting_seconds_total[^ ]* 2.5\n"));
+  EXPECT_THAT(text, testing::ContainsRegex("_io_stalled_seconds_total[^ ]* 0.5\n"));
+  EXPECT_THAT(text, Not(HasSubstr("container_pressure_cpu")));
+}
+
 TEST(CpuHistory, GivesRatesAndATotalThatSurvivesRestarts) {
   CpuHistory history;
   auto pod_at = [&](int64_t second, const char* id, uint64_t cpu_seconds) {
