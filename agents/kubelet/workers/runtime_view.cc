@@ -131,6 +131,7 @@ void RuntimeView::on_stream_end(const Status& status) {
 
 // An answer is ignored if the object was removed meanwhile.
 void RuntimeView::read_ended(const std::string& id) {
+  unreported_.erase(id);
   if (auto known = containers_.find(id); known != containers_.end()) {
     known->second.end_reported = true;
     runtime_.container_status(id, lifetime_.bind([this, id](Result<ContainerStatus> status) {
@@ -144,12 +145,15 @@ void RuntimeView::read_ended(const std::string& id) {
   }
 }
 
-// The event may also be merely late. Then the polling is needless, and does no harm.
-void RuntimeView::note_missed_end(const std::string& id) {
-  if (stream_ != EventStream::kDelivering || shares_events_) return;
+// Called an interval after the list, because a runtime can change a status before it sends the
+// event.
+void RuntimeView::check_unreported() {
+  const std::set<std::string> missed = std::exchange(unreported_, {});
+  if (missed.empty() || stream_ != EventStream::kDelivering || shares_events_) return;
   const bus::Instant now = ports_.clock.now();
   if (std::exchange(poll_until_, now + kPollAfterMiss) > now) return;
-  ports_.log.info("container " + id + " has ended without an event; polling the runtime");
+  ports_.log.info("container " + *missed.begin() +
+                  " has ended without an event; polling the runtime");
 }
 
 // ---- lists ----
@@ -228,6 +232,7 @@ std::string RuntimeView::list_failure() const {
 }
 
 void RuntimeView::on_list_timeout() {
+  check_unreported();
   if (may_skip_list()) {
     timer_ = ports_.clock.after(list_every_, [this] { on_list_timeout(); });
     return;
@@ -270,7 +275,8 @@ void RuntimeView::compare(const std::vector<ContainerStatus>& listed) {
       ++found;
       known->second.seen = listing_.number;
       if (known->second.status.state == c.state) continue;
-      if (c.state == ContainerState::kExited && !known->second.end_reported) note_missed_end(c.id);
+      if (c.state == ContainerState::kExited && !known->second.end_reported)
+        unreported_.insert(c.id);
     }
     ++pending_reads_;
     read_container(c, [this, number = listing_.number] { on_detail(number); });

@@ -73,7 +73,7 @@ class RuntimeView {
   void on_event(const RuntimeEvent& event);
   void on_stream_end(const Status& status);
   void read_ended(const std::string& id);
-  void note_missed_end(const std::string& id);
+  void check_unreported();
   bool may_skip_list() const;
   void list_at_once();
   void list();
@@ -112,8 +112,9 @@ class RuntimeView {
   bus::Instant failing_since_;
   bus::Duration list_every_{};
   EventStream stream_ = EventStream::kClosed;
-  bool shares_events_ = false;  // see RuntimeEvent
-  bool unsettled_ = false;      // an event or a status has arrived since the last list began
+  bool shares_events_ = false;        // see RuntimeEvent
+  bool unsettled_ = false;            // an event or a status has arrived since the last list began
+  std::set<std::string> unreported_;  // containers whose end a list has found before an event
   bus::Instant listed_at_, watch_at_, poll_until_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;

@@ -96,6 +96,18 @@ TEST_F(RuntimeViewTest, ALostEventIsMadeUpForAndBringsPollingBack) {
   EXPECT_LE(lists_in_a_minute(), 8u);
 }
 
+TEST_F(RuntimeViewTest, AnEventThatAListOvertakesIsNotLost) {
+  start(FakeEvents::kAll);
+  ASSERT_TRUE(world_.run_until([&, n = runtime_.lists()] { return runtime_.lists() > n; }, 60s));
+  run("d");  // so the next list comes after a second
+  world_.run_for(900ms);
+  runtime_.set_times({.call = 500ms});
+  runtime_.end("a", 1);
+  runtime_.set_times({});
+  ASSERT_TRUE(world_.run_until([&] { return has_ended("a"); }, 200ms));
+  EXPECT_LE(lists_in_a_minute(), 8u);
+}
+
 TEST_F(RuntimeViewTest, AnEndThatOvertakesTheAnswerOfAStartIsFound) {
   start(FakeEvents::kAll);
   ASSERT_TRUE(world_.run_until([&, n = runtime_.lists()] { return runtime_.lists() > n; }, 60s));
