@@ -1,7 +1,7 @@
 """One boot of a machine, inside its new namespaces: starts Kubus or Kubernetes, does one work, and prints the figures as JSON.
 It stops nothing, and the folder is its disk.
 
-usage: machine.py FOLDER kubus|kubus-runc|kubernetes|kubernetes-tuned (pods PODS | reboot PODS | rest SECONDS)
+usage: machine.py FOLDER kubus|kubus-runc|kubernetes|kubernetes-tuned (pods PODS | reboot PODS | rest SECONDS | crash)
 """
 import contextlib
 import json
@@ -98,6 +98,8 @@ def main() -> None:
         figures = work.run_pods(node, int(sys.argv[4]))
     elif name == "reboot":
         figures = work.await_return(node, int(sys.argv[4]), began)
+    elif name == "crash":
+        figures = work.time_crashes(node, BIN / "kubus")
     else:
         figures = work.count_writes(node, float(sys.argv[4]))
     print(json.dumps(figures), flush=True)

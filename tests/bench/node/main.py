@@ -80,6 +80,9 @@ def measure_round(number: int, args: argparse.Namespace) -> Figures:
     for peer, prefix in (("kubernetes", ""), ("kubernetes-tuned", "tuned.")):
         if "pods" in args.work and {"kubus", peer} <= set(args.on):
             out |= {prefix + ratio: out[f"{peer}.{name}"] / out[f"kubus.{name}"] for ratio, name in RATIOS.items()}
+    if "crash" in args.work:
+        with new_folder() as folder:
+            out |= boot(folder, "kubus-runc", "crash")
     if "rest" in args.work:
         out |= measure_rest(args.rest_seconds)
     return {f"node.{name}": float(f"{value:.3g}") for name, value in out.items()}
@@ -88,7 +91,7 @@ def measure_round(number: int, args: argparse.Namespace) -> Figures:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/bench/node/run", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="default: %(default)s")
-    parser.add_argument("--work", nargs="+", choices=("pods", "rest"), default=["pods", "rest"], help="default: both")
+    parser.add_argument("--work", nargs="+", choices=("pods", "rest", "crash"), default=["pods", "rest"], help="default: pods rest")
     parser.add_argument("--on", nargs="+", choices=("kubus", "kubus-runc", "kubernetes", "kubernetes-tuned"), default=["kubus", "kubernetes"],
                         help="default: kubus kubernetes; kubus-runc has no crun, and kubernetes-tuned has the runtime and the network plugin of Kubus")
     parser.add_argument("--pods", type=int, default=100, help="of the Deployment; half as many run at the power cut; default: %(default)s")

@@ -4,9 +4,12 @@ import http.client
 import json
 import os
 import pathlib
+import random
 import re
+import signal
 import ssl
 import statistics
+import subprocess
 import threading
 import time
 from collections.abc import Callable
@@ -16,7 +19,7 @@ ADDRESS = "192.0.2.10"
 PODS, SERVICES = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/services"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 SERVE = "trap 'exit 0' TERM; echo $HOSTNAME >/www/index.html; httpd -f -p 8080 -h /www & wait"
-SINGLE_STARTS, QUIET_PODS = 10, 10
+SINGLE_STARTS, QUIET_PODS, CRASHES = 10, 10, 21
 PATIENCE_S = 300
 
 Figures = dict[str, float]
@@ -106,6 +109,28 @@ def create_service(node: Node) -> str:
     """Returns its address."""
     body = {"metadata": {"name": "web"}, "spec": {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}}
     return str(json.load(node.send("POST", SERVICES, body))["spec"]["clusterIP"])
+
+
+def time_crashes(node: Node, kubus: pathlib.Path) -> Figures:
+    """Kills the process of one Pod after the other, and waits until a subscriber of the bus gets the Pod with that exit code."""
+    names = [f"crash-{number}" for number in range(CRASHES)]
+    for name in names:
+        node.send("POST", PODS, {"metadata": {"name": name}, "spec": pod_spec(command=["sh", "-c", "sleep 9999 & wait", name])}).read()
+    node.wait(lambda: len(node.ready) == CRASHES)
+    # `--since` closes the gap before the subscription. The timeout ends the wait for an event that never comes.
+    events = subprocess.Popen(["timeout", str(PATIENCE_S), kubus, "events", "pods", "-f", "--since", "1", "-o", "json"], stdout=subprocess.PIPE, text=True)
+    assert events.stdout
+    times = []
+    for name in names:
+        pid = int(subprocess.check_output(["pgrep", "-f", f"wait {name}$"]))
+        time.sleep(1 + random.random())  # after the last restart, and at any time between two lists
+        began = time.monotonic()
+        os.kill(pid, signal.SIGKILL)
+        if not any(f'"{name}"' in line and '"exitCode":137' in line for line in events.stdout):
+            raise SystemExit(f"no event reports the crash of {name}")
+        times.append((time.monotonic() - began) * 1000)
+        node.wait(lambda: len(node.ready) == CRASHES)
+    return {"crash_to_event_ms": statistics.median(times), "crash_to_event_ms.max": max(times), "crash_load_average": os.getloadavg()[0]}
 
 
 def memory_mb() -> float:
