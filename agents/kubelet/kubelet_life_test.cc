@@ -39,6 +39,22 @@ constexpr const char* kLives = R"({"containers":[{"name":"web","image":"web:1",
     "livenessProbe":{"exec":{"command":["alive"]},"periodSeconds":1,"timeoutSeconds":1,
                      "failureThreshold":2,"successThreshold":1,"terminationGracePeriodSeconds":5}}]})";
 
+TEST_F(KubeletLifeTest, TheStartOfAPodIsMeasuredOnce) {
+  const metrics::Histogram& starts = metrics::durations("kubelet_pod_start_duration_seconds", "");
+  const auto before = starts.Collect().histogram;
+  const bus::Instant created = host_.ports().clock.now();
+  create("web", kWeb);
+  ASSERT_TRUE(becomes("web", "Running"));
+  const std::chrono::duration<double> until_running = host_.ports().clock.now() - created;
+  kubelet_.reset();
+  start();  // the next kubelet finds the Pod running
+  world_.run_for(seconds(30));
+  const auto after = starts.Collect().histogram;
+  EXPECT_EQ(after.sample_count - before.sample_count, 1u);
+  EXPECT_GT(after.sample_sum, before.sample_sum);
+  EXPECT_LE(after.sample_sum - before.sample_sum, until_running.count());
+}
+
 TEST_F(KubeletLifeTest, SandboxesStartInOrderOfArrivalAndADeletedPodPassesItsTurnOn) {
   runtime_.set_times({.sandbox = seconds(10)});
   for (const char* name : {"a", "b", "c", "d", "z", "gone", "y", "x"}) {

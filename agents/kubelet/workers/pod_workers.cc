@@ -372,6 +372,7 @@ void PodWorkers::step(const std::string& uid) {
   clear_errors(observed, &worker->memory);
   repeat_interrupted(*worker, observed);
   if (desired) update_runs(uid, *worker, *desired, observed);
+  if (desired) measure_start(*worker, observed);
   int64_t now = ports_.clock.wall_ns();
   int64_t grace = desired ? desired->grace_seconds : grace_of(*worker, observed);
   if (worker->memory.eviction) grace = std::min(grace, worker->memory.eviction->grace);
@@ -400,6 +401,18 @@ void PodWorkers::step(const std::string& uid) {
   }
   on_dirty_(uid);
   clean_up(uid, *worker, observed);
+}
+
+void PodWorkers::measure_start(Worker& worker, const ObservedPod& observed) {
+  // Containers that exist at the first step are from before this kubelet's start.
+  if (!worker.looked_at) worker.measures_start = observed.containers.empty();
+  if (!worker.measures_start) return;
+  for (const DesiredContainer& container : worker.desired.containers) {
+    const ContainerStatus* run = observed.latest(container.name);
+    if (run == nullptr || run->started_at == 0) return;
+  }
+  worker.measures_start = false;
+  metrics::observe(start_durations_, ports_.clock.now() - worker.known_since);
 }
 
 // Removes the volumes of a Pod that has ended, and all files of one that is gone.

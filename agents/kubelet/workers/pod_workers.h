@@ -21,6 +21,7 @@
 #include "agents/kubelet/workers/configs.h"
 #include "agents/kubelet/workers/pod_supply.h"
 #include "agents/kubelet/workers/runtime_view.h"
+#include "bus/metrics/metrics.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
 
@@ -165,6 +166,7 @@ class PodWorkers {
     std::map<std::string, int64_t> interrupted;  // when a pause stopped a run, by its id
     std::unique_ptr<bus::Timer> timer;
     bool waits_for_turn = false;  // to start a sandbox, after others
+    bool measures_start = false;  // it had no containers when first seen, and isn't measured yet
     bool gone = false, looked_at = false;
     bool forced = false;  // it was deleted before it had ended
   };
@@ -174,6 +176,7 @@ class PodWorkers {
   void step_soon();
   void on_dirty_timeout();
   void step(const std::string& uid);
+  void measure_start(Worker& worker, const ObservedPod& observed);
   void clean_up(const std::string& uid, Worker& worker, const ObservedPod& observed);
   void act(const std::string& uid, const Action& action);
   int64_t grace_of(const Worker& worker, const ObservedPod& observed) const;
@@ -319,6 +322,9 @@ class PodWorkers {
   RuntimeView runtime_view_;
   ForeignFiles files_{ports_, [this](const std::string& uid, bool late) { on_files(uid, late); }};
   PodSupply supply_;
+  metrics::Histogram& start_durations_ =
+      metrics::durations("kubelet_pod_start_duration_seconds",
+                         "Time from a Pod's arrival until all its containers have started.");
   std::set<std::string> kept_images_;
   PublicLogs public_logs_{ports_.log, identity_.log_root};
   std::map<std::string, Worker, std::less<>> workers_;
