@@ -1,6 +1,7 @@
 """Substitutes for the makers' images, and a mirror that serves them under the original names. So charts and manifests stay unmodified."""
 import hashlib
 import json
+import os
 import re
 import shutil
 import tarfile
@@ -38,7 +39,7 @@ def debian_root(packages: str = "", suite: str = "bookworm") -> Path:
     (draft / "tmp").chmod(0o1777)
     shutil.copy(shutil.which("busybox") or "busybox", draft / "bin/busybox")
     for command in run("busybox", "--list").split():
-        if not any((draft / folder / command).exists(follow_symlinks=False) for folder in ("bin", "usr/bin")):
+        if not any(os.path.lexists(draft / folder / command) for folder in ("bin", "usr/bin")):
             (draft / "bin" / command).symlink_to("busybox")
     (draft / "etc/passwd").write_text("".join(f"{name}:x:{number}:{number}::/tmp:/bin/sh\n" for name, number in USERS.items()))
     (draft / "etc/group").write_text("".join(f"{name}:x:{number}:\n" for name, number in USERS.items()))
