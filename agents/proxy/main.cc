@@ -189,7 +189,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .state = state,
        .kubelet_state = given.text("kubelet-state"),
        .enforced_file = agents::enforced_pods_file(given.text("id"))});
-  proxy::PodFence fence(host, {client, name, given.text("id"), pods});
+  proxy::PodFence fence(host, {client, name, given.text("id"), pods, given.text("node")});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(ports, lan, {.client = client, .node = given.text("node")});
   proxy::Upkeep upkeep(ports,

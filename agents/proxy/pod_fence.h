@@ -16,6 +16,7 @@ class PodFence {
     kit::ClientOptions client;
     std::string services_table, cluster_id;
     ip::ClusterRanges pods;  // no other address is ever blocked
+    std::string node;
   };
   PodFence(bus::Host& host, Options options);
 

@@ -84,8 +84,8 @@ class NodeLifecycle : public Controller {
   bool report_reach(kit::Pass& pass, const Object& node);
   EvictionState eviction_state(const Object& node);
   void request_permit(kit::Pass& pass, const Object& node);
-  // Whether this process finds the machine unreachable, and the Node says so. The verdict ends
-  // sooner than the condition, so the reports of a kubelet that has returned aren't overwritten.
+  // Whether the machine is silent and unreachable, and the Node says so. The first heartbeat ends
+  // that, so the reports of a kubelet that has returned aren't overwritten.
   bool is_down(std::string_view node) const;
   // Whether the node's Pods may need an eviction, or a change of their readiness.
   bool affects_pods(std::string_view node) const;
@@ -257,7 +257,7 @@ void NodeLifecycle::on_settings(const kit::Informer::Change& change) {
 bool NodeLifecycle::is_down(std::string_view name) const {
   if (!reachability_ || reachability_->verdict(name) != Reach::kUnreachable) return false;
   const Object node = nodes_.find("", name);
-  return node && is_unreachable(node);
+  return node && is_unreachable(node) && reachability_->is_silent(name);
 }
 
 bool NodeLifecycle::affects_pods(std::string_view node) const {
@@ -388,11 +388,12 @@ void NodeLifecycle::reconcile_pod(kit::Pass& pass) {
 // Kubus' own controllers read the Node. An operator reads only its Pods, and would wait for 40 s.
 bool NodeLifecycle::awaits_failover(const Object& pod) const {
   if (!unready_early_ || !is_down(node_of(pod))) return false;
+  if (pod.field("spec.restartPolicy").value_or("Always") != "Always") return false;  // a batch job
   const OwnerRef owner = controller_of(pod);
   if (!owner || schema::builtin_registry().by_api_version(owner.api_version, owner.kind) != nullptr)
     return false;
   return std::ranges::any_of(bound_.owned_by(owner.uid), [&](const Object& other) {
-    return ready(other) && !is_down(node_of(other));
+    return ready(other) && active(other) && !is_down(node_of(other));
   });
 }
 

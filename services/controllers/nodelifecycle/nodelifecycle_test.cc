@@ -253,7 +253,8 @@ struct OperatorPodsTest : NodeLifecycleTest, nodelifecycle::Prober {
     for (int i = 0; i < count; ++i) {
       for (const std::string name : {"n0", "n1", "n2"}) {
         if (is_on || name != "n0")
-          machines.bus.publish(subjects.heartbeat("node", name), bus::encode_node_heartbeat(false));
+          machines.bus.publish(subjects.heartbeat("node", name),
+                               bus::encode_node_heartbeat(is_starting && name == "n0"));
       }
       c.world.run_for(seconds(1));
     }
@@ -280,7 +281,7 @@ struct OperatorPodsTest : NodeLifecycleTest, nodelifecycle::Prober {
   void TearDown() override { controllers.reset(); }
 
   bus::Ports machines = c.host("machines").ports();
-  bool is_on = true;
+  bool is_on = true, is_starting = false;
   int addresses = 1;
 };
 
@@ -298,12 +299,14 @@ TEST_F(OperatorPodsTest, BecomeUnreadyEarlyIfAnotherCanTakeOver) {
   for (const char* name : {"replica", "alone", "beside", "static-0"})
     EXPECT_EQ(readiness(name), "True") << name;
   EXPECT_EQ(fenced(), 1U);
-  is_on = true;
+  is_on = is_starting = true;
   run_for(1);
-  EXPECT_EQ(fenced(), 0U);
   ready_pod("primary", "n0", "example.com/v1", "Database");
   run_for(4);
   EXPECT_EQ(readiness("primary"), "True") << "the kubelet's report stays";
+  is_starting = false;
+  run_for(1);
+  EXPECT_EQ(fenced(), 0U);
 }
 
 TEST_F(OperatorPodsTest, StayReadyWithoutTheSetting) {

@@ -122,6 +122,11 @@ Reach Reachability::verdict(std::string_view node) const {
   return at == numbers_.end() ? Reach::kUndecided : machines_[at->second].verdict;
 }
 
+bool Reachability::is_silent(std::string_view node) const {
+  auto at = numbers_.find(std::string(node));
+  return at != numbers_.end() && machines_[at->second].silent(ports_.clock.now());
+}
+
 bool Reachability::has_stopped(std::string_view node) const {
   auto at = numbers_.find(std::string(node));
   return at != numbers_.end() && machines_[at->second].stopped;

@@ -44,6 +44,8 @@ class Reachability {
   void erase(std::string_view node);
   void heard(std::string_view node, bus::NodeHeartbeat heartbeat);
   Reach verdict(std::string_view node) const;
+  // Whether its heartbeat is overdue. A kubelet that is starting is heard, and still unreachable.
+  bool is_silent(std::string_view node) const;
   // Whether its kubelet ended before the machine fell silent, as at a shutdown.
   bool has_stopped(std::string_view node) const;
   // Whether it is unreachable, and this process has probed it in vain for longer than a short cut
