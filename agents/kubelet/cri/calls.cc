@@ -95,7 +95,8 @@ void GrpcCalls::wait_for_answers(const Lifetime::Watch& owner) {
     auto pending = static_cast<Pending*>(tag)->shared_from_this();
     post_(owner.bind([this, pending, ok] {
       if (pending->proceed(ok) || outstanding_.erase(pending) == 0) return;
-      count_operation(pending->what, !pending->status.ok());
+      if (pending->status.error_code() != grpc::StatusCode::UNIMPLEMENTED)
+        count_operation(pending->what, !pending->status.ok());
       pending->complete();
     }));
   }

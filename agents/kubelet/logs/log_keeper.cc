@@ -80,8 +80,12 @@ std::string resolve_log(const std::string& path) {
   std::error_code code;
   const fs::path target = fs::read_symlink(path, code);
   const std::string id = target.parent_path().filename();
-  const bool is_dockers = target.is_absolute() && target.filename() == id + "-json.log";
-  return is_dockers ? target.string() : path;
+  if (!target.is_absolute() || target.filename() != id + "-json.log") return path;
+  // cri-dockerd names the link in a label of the container, so no link leads to another's log.
+  std::ifstream file(target.parent_path() / "config.v2.json");
+  const std::string config(std::istreambuf_iterator<char>(file), {});
+  const std::string label = R"("io.kubernetes.container.logpath":")" + path + '"';
+  return config.contains(label) ? target.string() : path;
 }
 
 void remove_log(const std::string& path) {

@@ -46,7 +46,7 @@ class LogKeeper {
 
 // The files of a run's log, oldest first; `path` itself is last, if it exists.
 std::vector<std::string> log_files_of(const std::string& path);
-// Returns the target if `path` is cri-dockerd's link to a log of Docker, else `path`. Readers
+// Returns the target if `path` is cri-dockerd's link to its log in Docker, else `path`. Readers
 // follow no other link: a Pod that has mounted the logs could point one at any file of the node.
 std::string resolve_log(const std::string& path);
 void remove_log(const std::string& path);

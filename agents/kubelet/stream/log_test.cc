@@ -54,7 +54,11 @@ TEST(LogText, OnlyALinkToALogOfDockerIsFollowed) {
   for (const char* name : {"/ab/ab-json.log", "/ab/secret"}) std::ofstream(dir + name) << "\n";
   fs::create_symlink(dir + "/ab/ab-json.log", dir + "/0.log");
   fs::create_symlink(dir + "/ab/secret", dir + "/1.log");
+  fs::create_symlink(dir + "/ab/ab-json.log", dir + "/2.log");
+  std::ofstream(dir + "/ab/config.v2.json")
+      << R"({"Config":{"Labels":{"io.kubernetes.container.logpath":")" << dir << R"(/0.log"}}})";
   EXPECT_TRUE(LogFiles::open(dir + "/0.log"));
+  EXPECT_FALSE(LogFiles::open(dir + "/2.log")) << "the log of another container";
   EXPECT_FALSE(LogFiles::open(dir + "/1.log"));
   fs::remove(dir + "/ab/ab-json.log");
   fs::create_symlink(dir + "/ab/secret", dir + "/ab/ab-json.log");
