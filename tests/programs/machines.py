@@ -93,7 +93,7 @@ class Machines:
         """Observes a minute, and describes the writes that no timer explains. Autoscalers and Nodes report figures."""
         revision = re.findall(r"revisions \d+ to (\d+)", self.all[0].run("kubus", "status", quiet=True).out)[0]
         time.sleep(60)
-        counts = collections.Counter((event["actor"], name_of(event)) for event in self.events("--since", revision) if not is_periodic(event))
+        counts = collections.Counter((event.get("user") or event["actor"], name_of(event)) for event in self.events("--since", revision) if not is_periodic(event))
         return [f"{actor} wrote {name} {count} times" for (actor, name), count in counts.items()
                 if count > (WRITES_A_MINUTE if "serviceaccount:" in actor or name.startswith(("horizontalpodautoscalers/", "nodes/")) else 0)]
 

@@ -81,7 +81,7 @@ class Flux(GitOps):
 {{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {{name: web}}, spec: {{interval: 20s, url: "{self.url()}", ref: {{branch: main}}}}}}
 ---
 {{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {{name: web}},
- spec: {{interval: 30s, timeout: 2m, prune: true, wait: true, targetNamespace: {self.name}, sourceRef: {{kind: GitRepository, name: web}}}}}}""", self.name)
+ spec: {{interval: 1m, timeout: 2m, prune: true, wait: true, targetNamespace: {self.name}, sourceRef: {{kind: GitRepository, name: web}}}}}}""", self.name)
 
     def is_synced(self, c: Cluster, commit: str) -> bool:
         return commit in c.get(f"kustomization web -n {self.name}")["status"].get("lastAppliedRevision", "")
