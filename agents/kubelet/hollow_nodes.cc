@@ -22,6 +22,7 @@ HollowMachine::HollowMachine(bus::Clock& clock) : runtime(clock), network(clock)
   runtime.set_times(kTimes);
   runtime.has_any_image(true);
   runtime.remembers(false);
+  runtime.waits_for_network(true);
   runtime.completes_tasks(true);
   network.accept_all();
 }

@@ -172,6 +172,8 @@ void FakeRuntime::status(Done<RuntimeState> done) {
 void FakeRuntime::set_pod_cidr(const std::string& cidr, Done<void> done) {
   answer<void>("set pod cidr", std::move(done), [&] {
     pod_cidr_ = cidr;
+    for (auto& [config, started] : std::exchange(waiting_sandboxes_, {}))
+      run_sandbox(config, std::move(started));
     return Status();
   });
 }
@@ -187,6 +189,8 @@ void FakeRuntime::watch_events(std::function<void(const RuntimeEvent&)> on_event
 // ---- sandboxes ----
 
 void FakeRuntime::run_sandbox(const SandboxConfig& config, Done<std::string> done) {
+  if (waits_for_network_ && pod_cidr_.empty() && !config.sharing.host_network)
+    return void(waiting_sandboxes_.emplace_back(config, std::move(done)));
   answer<std::string>(
       "run sandbox", std::move(done),
       [&]() -> Result<std::string> {

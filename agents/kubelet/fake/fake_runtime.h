@@ -47,6 +47,8 @@ class FakeRuntime : public Runtime {
   void completes_tasks(bool on) { completes_tasks_ = on; }
   // False: it drops what has ended, and done(), configs() and execs() stay empty.
   void remembers(bool on) { remembers_ = on; }
+  // True: no sandbox starts before set_pod_cidr(), so all addresses are from the node's range.
+  void waits_for_network(bool on) { waits_for_network_ = on; }
   void set_events(FakeEvents events) { events_ = events; }
 
   // ---- controls for tests ----
@@ -181,6 +183,8 @@ class FakeRuntime : public Runtime {
   std::map<std::string, Error> failures_;
   std::vector<std::string> done_;
   std::string pod_cidr_;
+  bool waits_for_network_ = false;
+  std::vector<std::pair<SandboxConfig, Done<std::string>>> waiting_sandboxes_;
   std::vector<OpenedStream> streams_;
   bool away_ = false, never_ = false, refuses_stops_ = false;
   size_t stops_ = 0, lists_ = 0;
