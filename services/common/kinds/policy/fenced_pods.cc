@@ -24,7 +24,8 @@ boost::json::object new_fenced_set(const Object& pod, std::string_view standby,
       std::string(standby.empty() ? kUnreachablePrefix : kFencedPrefix).append(pod.uid());
   make_object(meta, "annotations")[kFencedNode] = node;
   make_object(meta, "annotations")[kFencedStandby] = standby;
-  make_object(out, "spec")["of"] = "the old pod " + namespaced_name(pod) + " on " + node;
+  make_object(out, "spec")["of"] = (standby.empty() ? "the unreachable pod " : "the old pod ") +
+                                   namespaced_name(pod) + " on " + node;
   make_object(out, "spec")["addresses"] = addresses;
   return out;
 }
