@@ -5,7 +5,7 @@ source "$(dirname "$0")/lib.sh"
 # addresses RESTARTS: counts the different addresses of the Pods that have restarted that often.
 addresses() {
   kubus get pods -o json | jq -r --argjson restarts "$1" \
-    '[.items[].status | select(.containerStatuses[0].restartCount == $restarts).podIP | strings | select(startswith("10.128."))] | "\(unique | length) addresses"'
+    '[.items[].status | select(.containerStatuses[0] | .ready and .restartCount == $restarts).podIP | strings | select(startswith("10.128."))] | "\(unique | length) addresses"'
 }
 
 kubus up --no-node --api-port 0 --bus-port 0 --hollow 3 >/dev/null
