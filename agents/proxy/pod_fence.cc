@@ -75,7 +75,7 @@ std::string PodFence::next_commands(bool whole) {
   for (const auto& [key, set] : sets_.all()) {
     const policy::FencedPod pod = policy::read_fenced_set(set).value_or(policy::FencedPod());
     // An operator's Pod may keep running, so it must pass its kubelet's probes.
-    if (pod.standby.empty() && pod.node == options_.node) continue;
+    if (pod.is_of_operator && pod.node == options_.node) continue;
     for (const ip::Address& address : pod.addresses) {
       if (options_.pods.contains(ip::Range{address, address})) addresses_.insert(address);
     }

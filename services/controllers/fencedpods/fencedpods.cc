@@ -16,7 +16,7 @@ namespace {
 bool proves_end(const policy::FencedPod& fenced, const Object& object) {
   if (object.kind() == snapshots::kind()) {
     const snapshots::Snapshot snapshot(object);
-    return !fenced.standby.empty() && snapshot.id == fenced.standby &&
+    return !fenced.is_of_operator && snapshot.id == fenced.standby &&
            snapshot.node == fenced.node && snapshot.phase == snapshots::Phase::kReady;
   }
   return object.uid() != fenced.uid &&
@@ -64,7 +64,7 @@ class FencedPods final : public Controller {
     auto is_proof = [&pod = *fenced](const auto& entry) { return proves_end(pod, entry.second); };
     const Object node = nodes_.find("", fenced->node);
     const bool has_returned =
-        node && fenced->standby.empty() && !nodelifecycle::is_unreachable(node);
+        node && fenced->is_of_operator && !nodelifecycle::is_unreachable(node);
     // No route leads to a removed node, and the next node may get its range.
     if (!node || has_returned || std::ranges::any_of(snapshots_.all(), is_proof) ||
         std::ranges::any_of(pods_.all(), is_proof))

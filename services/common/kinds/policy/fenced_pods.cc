@@ -39,6 +39,7 @@ std::optional<FencedPod> read_fenced_set(const Object& set) {
   FencedPod out{.uid = std::string(set.name().substr(prefix.size())),
                 .node = std::string(set.annotation(kFencedNode).value_or("")),
                 .standby = std::string(set.annotation(kFencedStandby).value_or("")),
+                .is_of_operator = prefix == kUnreachablePrefix,
                 .addresses = {}};
   for (const std::string& text : strings_of(spec->addresses())) {
     if (const auto address = ip::parse_address(text)) out.addresses.push_back(*address);

@@ -21,11 +21,12 @@ inline constexpr const char* kFencedNamespace = "kube-public";
 
 struct FencedPod {
   std::string uid, node;
-  std::string standby;  // the uid of the VolumeStandby; "": only while the node is unreachable
+  std::string standby;          // the uid of the VolumeStandby
+  bool is_of_operator = false;  // then it is fenced only while its node is unreachable
   std::vector<ip::Address> addresses;
 };
 
-// Returns the AddressSet.
+// Returns the AddressSet. Without a standby, it is that of an operator's Pod.
 boost::json::object new_fenced_set(const Object& pod, std::string_view standby,
                                    const boost::json::array& addresses);
 // Returns nullopt for any other AddressSet. Leaves malformed addresses out.
