@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(kubus VERSION 0.4.0 LANGUAGES C CXX)
+project(kubus VERSION 0.5.0 LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/compose/cmake)
 include(KubusBatches)

@@ -7,7 +7,7 @@
 namespace kubus::token {
 namespace {
 
-constexpr unsigned kMaxReleasesBehind = 3;
+constexpr unsigned kMaxReleasesBehind = 4;
 
 // Returns the major and minor version.
 std::optional<std::pair<unsigned, unsigned>> parse_release(std::string_view text) {
@@ -38,7 +38,7 @@ std::string check_release(std::string_view node, std::string_view control_plane)
   };
   if (*own > *cluster) return is("newer than");
   bool near = own->first == cluster->first && cluster->second - own->second <= kMaxReleasesBehind;
-  return near ? "" : is("more than three releases behind");
+  return near ? "" : is("more than four releases behind");
 }
 
 }  // namespace kubus::token

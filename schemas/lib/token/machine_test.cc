@@ -7,11 +7,11 @@ namespace {
 
 using testing::HasSubstr;
 
-TEST(CheckRelease, AcceptsNodesUpToThreeReleasesBehind) {
-  for (const char* node : {"0.8.0", "0.10.4", "0.11.0", "0.11.9"})
+TEST(CheckRelease, AcceptsNodesUpToFourReleasesBehind) {
+  for (const char* node : {"0.7.0", "0.10.4", "0.11.0", "0.11.9"})
     EXPECT_EQ(check_release(node, "0.11.1"), "");
-  EXPECT_THAT(check_release("0.7.9", "0.11.1"), HasSubstr("more than three releases behind"));
-  EXPECT_THAT(check_release("0.1.0", "2.1.0"), HasSubstr("more than three releases behind"));
+  EXPECT_THAT(check_release("0.6.9", "0.11.1"), HasSubstr("more than four releases behind"));
+  EXPECT_THAT(check_release("0.1.0", "2.1.0"), HasSubstr("more than four releases behind"));
   EXPECT_THAT(check_release("0.12.0", "0.11.1"), HasSubstr("newer"));
 }
 
