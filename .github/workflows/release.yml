@@ -1,9 +1,10 @@
-# Signs and publishes what compose/release builds, for a tag such as v0.4.0, after the tests have passed, also with sanitizers.
-# In the repository's settings, Pages needs the source "GitHub Actions", and the environment github-pages must allow the tags v*.
+# Signs and publishes what compose/release builds, for a tag such as v0.5.0, after the tests have passed, also with sanitizers.
+# Started by hand, it is a trial: it tests and builds the same, but signs and publishes nothing. CONTRIBUTING.md has the steps.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
@@ -22,6 +23,7 @@ jobs:
       - run: sudo compose/in-debian 12 tests/run dev e2e
   release:
     needs: [test, sanitizers]
+    timeout-minutes: 300
     permissions:
       contents: write
       id-token: write
@@ -32,11 +34,20 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: compose/release-notes "${GITHUB_REF_NAME#v}" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >"$RUNNER_TEMP/notes.md"
-      - run: sudo compose/release
-      # Nothing is signed if the tag isn't the project's version.
-      - run: ls build/archive/kubus-"${GITHUB_REF_NAME#v}"-*
+      - name: Check the version and its notes
+        run: |
+          version=$(sed -n 's/^project(kubus VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
+          [[ $GITHUB_EVENT_NAME != push || $GITHUB_REF_NAME == "v$version" ]] || { echo "the tag must be v$version"; exit 1; }
+          compose/release-notes "$version" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >"$RUNNER_TEMP/notes.md"
+      # A runner promises only 14 GB of disk.
+      - run: sudo compose/release --save-disk
+      - name: Run the quickstart's application with an image from a public registry (untried)
+        run: |
+          sudo sh build/archive/kubus-*-linux-amd64
+          sudo tests/release/from_registry
+      # A signature is public too, so a trial ends here.
       - id: sign
+        if: github.event_name == 'push'
         uses: actions/attest@v4
         with:
           subject-path: |
@@ -44,10 +55,12 @@ jobs:
             build/archive/SHA256SUMS
             build/archive/manual/**
       - uses: actions/upload-pages-artifact@v5
+        if: github.event_name == 'push'
         with:
           path: build/archive/manual
       # Verifies each file with the command of SECURITY.md before it publishes any.
-      - run: |
+      - if: github.event_name == 'push'
+        run: |
           cp "$BUNDLE" kubus.sigstore.json
           files=(build/archive/kubus-* build/archive/SHA256SUMS)
           for file in "${files[@]}"; do
@@ -60,6 +73,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
   site:
     needs: release
+    if: github.event_name == 'push'
     permissions:
       pages: write
       id-token: write
