@@ -40,7 +40,8 @@ Status remove_files(const std::string& folder,
 
 // `index`: of the subnet in the configuration.
 Result<ip::Address> choose_address(const std::string& folder, const ip::Range& subnet, size_t index,
-                                   const std::string& pod, const agents::AddressedPods& recorded) {
+                                   const std::string& pod,
+                                   const pod_network::AddressedPods& recorded) {
   const ip::Range usable{subnet.first + 2, subnet.last - 1};
   // Only the order depends on this file.
   const std::string last_file = folder + "/last_reserved_ip." + std::to_string(index);
@@ -73,7 +74,7 @@ Result<ip::Address> choose_address(const std::string& folder, const ip::Range& s
 Result<std::vector<ip::Address>> reserve_addresses(const std::string& folder,
                                                    const std::vector<ip::Range>& subnets,
                                                    const AddressOwner& owner,
-                                                   const agents::AddressedPods& recorded) {
+                                                   const pod_network::AddressedPods& recorded) {
   FileLock lock;
   if (Status s = lock_folder(folder, &lock); !s) return s.error();
   std::vector<ip::Address> out;

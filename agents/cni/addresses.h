@@ -8,7 +8,7 @@
 
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/host/node/pod_addresses.h"
+#include "services/common/host/node/pod_network/pod_addresses.h"
 
 namespace kubus::cni {
 
@@ -24,7 +24,7 @@ struct AddressOwner {
 Result<std::vector<ip::Address>> reserve_addresses(const std::string& folder,
                                                    const std::vector<ip::Range>& subnets,
                                                    const AddressOwner& owner,
-                                                   const agents::AddressedPods& recorded);
+                                                   const pod_network::AddressedPods& recorded);
 // Succeeds also if the owner has none.
 Status release_addresses(const std::string& folder, const AddressOwner& owner);
 // Releases all addresses, whatever a power cut has left of their files, if `unused` returns true.

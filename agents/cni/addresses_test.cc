@@ -24,10 +24,10 @@ class PodAddresses : public ::testing::Test {
       out += (out.empty() ? "" : " ") + ip::text_of(address);
     return out;
   }
-  void record(const char* json) { recorded_ = agents::decode_addressed_pods(json).value(); }
+  void record(const char* json) { recorded_ = pod_network::decode_addressed_pods(json).value(); }
 
   std::vector<ip::Range> subnets_{ip::parse_range("10.0.0.0/29").value()};
-  agents::AddressedPods recorded_;
+  pod_network::AddressedPods recorded_;
   std::string folder_ = ::testing::TempDir() + "addresses-XXXXXX";
 };
 

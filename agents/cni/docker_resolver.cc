@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "agents/cni/links.h"
-#include "services/common/host/node/docker_resolver.h"
+#include "services/common/host/node/containers/docker_resolver.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 
@@ -24,12 +24,12 @@ COMMIT
 Status redirect_questions(const ConnectedPod& pod, const ip::Address& server) {
   // Packets from 127.0.0.1 could leave only with route_localnet, which would open the Pod's
   // loopback to its neighbours.
-  Status routed = set_loopback_source(*ip::parse_address(agents::kDockerResolverAddress),
+  Status routed = set_loopback_source(*ip::parse_address(containers::kDockerResolverAddress),
                                       pod.address, pod.network_namespace);
   if (!routed) return routed;
-  auto ended =
-      run_program({"iptables-restore", "--wait"}, Capture::kBoth,
-                  fmt::format(kResolverRules, agents::kDockerResolverAddress, ip::text_of(server)));
+  auto ended = run_program(
+      {"iptables-restore", "--wait"}, Capture::kBoth,
+      fmt::format(kResolverRules, containers::kDockerResolverAddress, ip::text_of(server)));
   if (!ended) return ended.error();
   return ended->succeeded() ? Status() : Error(Code::kInternal, ended->output);
 }
@@ -37,11 +37,11 @@ Status redirect_questions(const ConnectedPod& pod, const ip::Address& server) {
 }  // namespace
 
 Status set_up_docker_resolver(const std::string& kubelet_state, const ConnectedPod& pod) {
-  std::string clients = kubelet_state + agents::kDockerClientsDirectory;
+  std::string clients = kubelet_state + containers::kDockerClientsDirectory;
   std::string link = clients + ip::text_of(pod.address);
   ::unlink(link.c_str());
   auto server = ip::parse_address(
-      read_or_empty(kubelet_state + "/pods/" + pod.uid + agents::kDockerResolverFile));
+      read_or_empty(kubelet_state + "/pods/" + pod.uid + containers::kDockerResolverFile));
   if (!server) return {};
   if (Status s = make_directories(clients); !s) return s;
   if (::symlink(pod.ns.c_str(), link.c_str()) != 0) return errno_error("can't create " + link);

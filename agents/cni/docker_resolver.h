@@ -1,4 +1,4 @@
-// The network's part of agents::kDockerResolver.
+// The network's part of containers::kDockerResolver.
 #pragma once
 
 #include <string>

@@ -68,10 +68,12 @@ Answer run_loopback(const Call& call) {
 }
 
 Result<std::vector<ip::Address>> reserve(const Call& call, const AddressSettings& settings) {
-  agents::AddressedPods recorded;
-  for (const std::string& file : {call.kubelet_state + agents::kPodAddressesFile,
-                                  agents::fenced_pods_file(string_in(call.config, "bridge"))}) {
-    if (auto listed = agents::decode_addressed_pods(read_or_empty(file))) recorded.merge(*listed);
+  pod_network::AddressedPods recorded;
+  for (const std::string& file :
+       {call.kubelet_state + pod_network::kPodAddressesFile,
+        pod_network::fenced_pods_file(string_in(call.config, "bridge"))}) {
+    if (auto listed = pod_network::decode_addressed_pods(read_or_empty(file)))
+      recorded.merge(*listed);
   }
   return reserve_addresses(settings.folder, settings.subnets, call.owner, recorded);
 }

@@ -9,9 +9,9 @@
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/dns_slices.h"
-#include "services/common/host/node/guest_network.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
+#include "services/common/host/node/pod_network/dns_slices.h"
+#include "services/common/host/node/pod_network/guest_network.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/settings/values.h"
 
@@ -150,8 +150,8 @@ void Dns::update(const std::string& key) {
   Object service = services_.find(key);
   std::vector<Record> records;
   std::vector<Object> slices = services_.slices_of(key);
-  std::erase_if(slices, agents::is_guest_dns_slice);
-  if (!services_.has_all_slices()) std::erase_if(slices, std::not_fn(agents::is_dns_slice));
+  std::erase_if(slices, pod_network::is_guest_dns_slice);
+  if (!services_.has_all_slices()) std::erase_if(slices, std::not_fn(pod_network::is_dns_slice));
   if (service) records = records_of(service, slices, zone_.domain());
   lenders_.erase(key);
   if (service && options_.all_ports) borrow_address(key, service, &records);
@@ -163,11 +163,11 @@ void Dns::update(const std::string& key) {
 // Each node decides this, so names lead to the Pods wherever the fixed address wouldn't work.
 void Dns::borrow_address(const std::string& key, const Object& service,
                          std::vector<Record>* records) {
-  auto from = service.annotation(agents::kAddressFrom);
+  auto from = service.annotation(containers::kAddressFrom);
   if (!from) return;
   lenders_[key] = fmt::format("{}/{}", service.ns(), *from);
   Object lender = services_.find(lenders_[key]);
-  if (!lender || lender.annotation(agents::kAllPorts) != "true") return;
+  if (!lender || lender.annotation(containers::kAllPorts) != "true") return;
   std::string name = fmt::format("{}.{}.svc.{}", service.name(), service.ns(), zone_.domain());
   auto is_address = [](const Record& r) {
     return r.type == RecordType::kA || r.type == RecordType::kAaaa;
@@ -182,7 +182,7 @@ void Dns::borrow_address(const std::string& key, const Object& service,
 void Dns::choose_address(const Object& service) {
   std::string wanted;
   std::vector<Object> slices = services_.slices_of(kOwnService);
-  std::erase_if(slices, agents::is_guest_dns_slice);
+  std::erase_if(slices, pod_network::is_guest_dns_slice);
   if (service && !has_endpoints(slices))
     wanted = string_of(service.as<core::v1::Service>()->spec()->cluster_ip());
   if (wanted == "None") wanted.clear();

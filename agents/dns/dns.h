@@ -29,7 +29,7 @@ struct DnsOptions {
   std::function<void(Kept)> keep;
   // Gets the argument of Forwarder::set_zones(). May be empty.
   std::function<void(const std::vector<Record>&)> forward = {};
-  bool all_ports = false;  // the node's proxy serves Services with agents::kAllPorts
+  bool all_ports = false;  // the node's proxy serves Services with containers::kAllPorts
   // How long to wait for the store before answering from `kept`, which may lack the last changes.
   bus::Duration patience = {};
   // Called once, when it has first decided whether to answer. May be empty.
@@ -70,7 +70,7 @@ class Dns {
   agents::ServiceWatch services_;
   kit::Informer settings_;  // the Services' names never wait for it
   std::vector<Record> zones_;
-  std::map<std::string, std::string> lenders_;  // by Service: its agents::kAddressFrom
+  std::map<std::string, std::string> lenders_;  // by Service: its containers::kAddressFrom
   std::set<std::string> dirty_;
   agents::Silence silence_;
   bool complete_ = false;                       // the zone has all Services

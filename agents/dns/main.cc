@@ -7,11 +7,11 @@
 #include "agents/dns/net/server.h"
 #include "agents/dns/net/sockets.h"
 #include "bus/host/program.h"
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/interface/addresses.h"
-#include "services/common/host/node/dns_ports.h"
-#include "services/common/host/node/docker_resolver.h"
+#include "services/common/host/node/containers/docker_resolver.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
 #include "services/common/host/node/stop_request.h"
 #include "services/common/host/node/synced_kept_file.h"
 #include "services/common/host/os/files.h"
@@ -34,8 +34,8 @@ class Front {
         responder_(responder),
         upstream_(upstream),
         interface_(std::move(interface)),
-        docker_clients_(kubelet_state.empty() ? ""
-                                              : kubelet_state + agents::kDockerClientsDirectory),
+        docker_clients_(
+            kubelet_state.empty() ? "" : kubelet_state + containers::kDockerClientsDirectory),
         port_(port) {}
 
   Status move_to(const std::string& address) {
@@ -77,7 +77,7 @@ class Front {
 };
 
 void keep(const bus::Ports& ports, const std::string& path, dns::Kept kept) {
-  kit::run_aside(ports, "keep", [=, kept = std::move(kept)] {
+  kit::run_in_background(ports, "keep", [=, kept = std::move(kept)] {
     return agents::write_synced_kept_file(path, dns::to_text(kept));
   });
 }
@@ -130,10 +130,10 @@ int serve(const bus::HostProgram& program) {
   auto text = agents::read_kept_file(path, kMaxKept);
   auto kept = text ? dns::from_text(*text) : std::nullopt;
   const std::string port_file = given.text("state") + "/port";
-  auto former_port = leading_integer<uint16_t>(read_or_empty(port_file), agents::kDnsPort);
+  auto former_port = leading_integer<uint16_t>(read_or_empty(port_file), pod_network::kDnsPort);
   bool port_changes = former_port != port;
   if (kept) front.set_former_port(former_port);
-  const std::string stand_in_file = given.text("state") + agents::kDnsStandInFile;
+  const std::string stand_in_file = given.text("state") + pod_network::kDnsStandInFile;
   front.set_holder(replaced != 0 ? replaced : leading_integer<pid_t>(read_or_empty(stand_in_file)));
   dns::Dns dns(
       host.ports(), zone,
@@ -154,8 +154,8 @@ int serve(const bus::HostProgram& program) {
                keep(host.ports(), path, std::move(now));
              if (!std::exchange(port_changes, false)) return;
              front.set_former_port(port);
-             kit::run_aside(host.ports(), "keep",
-                            [=] { return write_file(port_file, std::to_string(port)); });
+             kit::run_in_background(host.ports(), "keep",
+                                    [=] { return write_file(port_file, std::to_string(port)); });
            },
        .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder),
        .all_ports = given.flag("all-ports"),
@@ -182,7 +182,8 @@ int main(int argc, char** argv) {
   program.options.text("cluster-domain", "DOMAIN", "DNS domain of Services and Pods",
                        "cluster.local");
   program.options
-      .number("port", "PORT", "Port at that address; see kubus-proxy --dns-port", agents::kDnsPort)
+      .number("port", "PORT", "Port at that address; see kubus-proxy --dns-port",
+              pod_network::kDnsPort)
       .range(1, UINT16_MAX);
   program.options.flag("all-ports",
                        "The proxy forwards all ports, so follow kubus.io/address-from");

@@ -9,7 +9,7 @@ namespace {
 constexpr bus::Duration kReviewAfter = std::chrono::minutes(10);
 constexpr size_t kMaxLoggedBytes = 1000;
 
-using SearchState = agents::RefusalSearch<Suspect>::State;
+using SearchState = refusals::RefusalSearch<Suspect>::State;
 
 }  // namespace
 
@@ -62,7 +62,7 @@ void Quarantine::start(SharedInputs inputs, bool follows_failure) {
   trials_.end_callbacks();
   searched_ = fingerprint_of(*inputs);
   std::vector<Suspect> suspects = suspects_in(*inputs);
-  agents::RefusalSearch steps(suspects, static_cast<int>(Exclusion::kAbsent));
+  refusals::RefusalSearch steps(suspects, static_cast<int>(Exclusion::kAbsent));
   search_.emplace(
       Search{std::move(inputs), std::move(suspects), std::move(steps), follows_failure});
   run_trial();

@@ -11,7 +11,7 @@
 #include "agents/ingress/routing/inputs.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
-#include "services/common/host/node/refusal_search.h"
+#include "services/common/host/node/refusals/refusal_search.h"
 
 namespace kubus::ingress {
 
@@ -40,7 +40,7 @@ class Quarantine {
   struct Search {
     SharedInputs inputs;
     std::vector<Suspect> suspects;
-    agents::RefusalSearch<Suspect> steps;
+    refusals::RefusalSearch<Suspect> steps;
     bool follows_failure = false;  // otherwise it checks whether excluded objects can return
 
     Exclusions exclusions_for(const std::set<Suspect>& tried) const;

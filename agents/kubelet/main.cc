@@ -58,7 +58,7 @@ std::shared_ptr<kubelet::TapEdge> kernel_tap() {
 }
 
 void watch_ports(kubelet::PortWatchOptions* options) {
-  options->listeners = agents::own_listeners;
+  options->listeners = sockets::own_listeners;
   options->uptime = std::chrono::seconds(leading_integer<int64_t>(read_or_empty("/proc/uptime")));
 }
 
@@ -165,7 +165,7 @@ static int run_kubelet(int argc, char** argv) {
   settings.subvolumes = kubelet::make_btrfs_subvolumes(settings.state_dir);
   if (const std::string id = program.values().text("proxy-id"); !id.empty()) {
     settings.leases = kubelet::make_kernel_leases(host.ports(), *runtime, settings.state_dir,
-                                                  agents::lease_ends_file(id));
+                                                  pool::lease_ends_file(id));
   }
   settings.tap = kernel_tap();
   auto network = kubelet::make_socket_network(host.loop(), post);

@@ -13,7 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/host/node/disk_limits.h"
-#include "services/common/host/node/pod_addresses.h"
+#include "services/common/host/node/pod_network/pod_addresses.h"
 #include "services/common/host/os/installation.h"
 #include "services/common/host/os/small_machine.h"
 
@@ -326,7 +326,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
     return Error(Code::kBadRequest, "--log-root must be an absolute path");
   out.kubelet.proxy_state_dir = given.text("proxy-state");
   if (std::string id = given.text("proxy-id"); !id.empty())
-    out.kubelet.enforced_file = agents::enforced_pods_file(id);
+    out.kubelet.enforced_file = pod_network::enforced_pods_file(id);
   for (const std::string& port : given.list("reserved-port"))
     out.kubelet.reserved_ports.push_back(leading_integer<uint16_t>(port));
   for (const std::string& port : given.list("ingress-port"))

@@ -3,7 +3,7 @@
 #include "agents/network/wireguard/guard.h"
 #include "agents/network/wireguard/interface.h"
 #include "bus/host/program.h"
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "services/common/host/node/synced_kept_file.h"
 
 namespace {
@@ -13,7 +13,7 @@ using namespace kubus;
 constexpr uintmax_t kMaxKept = 1 << 24;
 
 void keep(const bus::Ports& ports, const std::string& path, std::string text) {
-  kit::run_aside(ports, "keep", [=, text = std::move(text)] {
+  kit::run_in_background(ports, "keep", [=, text = std::move(text)] {
     return agents::write_synced_kept_file(path, text);
   });
 }
@@ -41,9 +41,9 @@ Result<network::PrivateNetwork> private_network_of(const OptionValues& given,
     return Error(Code::kBadRequest,
                  "--wireguard-port needs --wireguard-interface, and --service-cidr with the "
                  "families of --pod-cidr");
-  if (given.has("tunnel-address") && !(address && agents::tunnel_range().contains(*address)))
+  if (given.has("tunnel-address") && !(address && pod_network::tunnel_range().contains(*address)))
     return Error(Code::kBadRequest,
-                 "--tunnel-address must be in " + ip::cidr_of(agents::tunnel_range()));
+                 "--tunnel-address must be in " + ip::cidr_of(pod_network::tunnel_range()));
   return network::PrivateNetwork{given.text("wireguard-interface"),
                                  static_cast<uint16_t>(given.number("wireguard-port")), *services,
                                  given.text("bridge"), address};

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "bus/selections.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/guests/guests.h"
 
@@ -18,14 +18,14 @@ constexpr bus::Duration kKeepPause = std::chrono::milliseconds(1);  // for each 
 
 // nullopt: the Node lacks an IPv4 address or Pod range.
 std::optional<Machine> machine_of(const Object& node) {
-  auto address = agents::internal_address_of(node, ip::Family::kV4);
+  auto address = pod_network::internal_address_of(node, ip::Family::kV4);
   auto pods = agents::pod_range_of(node, ip::Family::kV4);
   if (!address || !pods) return std::nullopt;
   return Machine{*address,
                  *pods,
                  agents::pod_range_of(node, ip::Family::kV6),
-                 agents::internal_address_of(node, ip::Family::kV6),
-                 agents::wireguard_peer_of(node),
+                 pod_network::internal_address_of(node, ip::Family::kV6),
+                 pod_network::wireguard_peer_of(node),
                  guests::is_guest(node)};
 }
 
@@ -46,7 +46,7 @@ Network::Network(bus::Ports ports, Kernel& kernel, NetworkOptions options)
       options_(std::move(options)),
       client_(ports, options_.client),
       nodes_(ports, client_,
-             {.kind = &schema::builtin_kind("", "nodes"), .trim = agents::route_part_of},
+             {.kind = &schema::builtin_kind("", "nodes"), .trim = pod_network::route_part_of},
              bus::kNetworkSelection),
       machines_(std::move(options_.kept)),
       reporter_(ports, client_, options_.cluster.node) {

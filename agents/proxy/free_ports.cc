@@ -98,7 +98,7 @@ void FreePorts::on_timeout() {
 void FreePorts::read_listeners() {
   if (!machine_.listeners) return;
   bus::Instant now = ports_.clock.now();
-  for (const agents::Listener& l : machine_.listeners()) {
+  for (const sockets::Listener& l : machine_.listeners()) {
     if (l.address.number == 0 || std::ranges::count(addresses_, ip::text_of(l.address)) > 0)
       listened_[{l.port, l.protocol}] = now;
   }

@@ -19,7 +19,7 @@
 namespace kubus::proxy {
 
 struct MachinePorts {
-  std::function<std::vector<agents::Listener>()> listeners = {};  // empty: there are none
+  std::function<std::vector<sockets::Listener>()> listeners = {};  // empty: there are none
   std::set<int> of_kubus = {}, of_ingress = {};  // TCP ports, whether or not a program listens
   bool restricts_clients = true;  // whether the dataplane supports loadBalancerSourceRanges
 };

@@ -18,7 +18,7 @@
 #include "agents/proxy/policy/policies.h"
 #include "agents/proxy/proxy.h"
 #include "bus/host/program.h"
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/node/stop_request.h"
@@ -73,14 +73,14 @@ proxy::MachinePorts machine_ports(const OptionValues& given, proxy::Mode mode) {
       out.insert(parse_integer<uint16_t>(port).value_or(0));
     return out;
   };
-  return {.listeners = agents::own_listeners,
+  return {.listeners = sockets::own_listeners,
           .of_kubus = numbers("own-port"),
           .of_ingress = numbers("ingress-port"),
           .restricts_clients = mode != proxy::Mode::kIpvs};
 }
 
 void end_flows(const bus::Ports& ports, std::vector<proxy::Frontend> changed) {
-  kit::run_aside(ports, "conntrack", [changed = std::move(changed)] {
+  kit::run_in_background(ports, "conntrack", [changed = std::move(changed)] {
     auto ended = proxy::end_stale_flows(changed);
     return ended ? Status() : Status(ended.error());
   });
@@ -119,7 +119,7 @@ proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Po
   // The Pods that a shutdown stops run again after the boot, so the copies keep their endpoints.
   auto keep = [=](std::function<Status()> write) {
     if (kubelet.empty() || !read_stop_request(kubelet))
-      kit::run_aside(ports, "keep", std::move(write));
+      kit::run_in_background(ports, "keep", std::move(write));
   };
   return {.client = {.cluster = ClusterName(program.credentials().cluster),
                      .actor = Actor(program.credentials().actor)},
@@ -129,7 +129,8 @@ proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Po
               [=](std::string rules) {
                 keep([=, rules = std::move(rules)] { return proxy::keep(state, mode, rules); });
               },
-          .written = [=] { kit::run_aside(ports, "modes", [=] { return finish(mode, name); }); },
+          .written =
+              [=] { kit::run_in_background(ports, "modes", [=] { return finish(mode, name); }); },
           .end_flows =
               [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
           .machine = machine_ports(given, mode),
@@ -188,7 +189,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .internal = {all_ranges({pods}), all_ranges({services})},
        .state = state,
        .kubelet_state = given.text("kubelet-state"),
-       .enforced_file = agents::enforced_pods_file(given.text("id"))});
+       .enforced_file = pod_network::enforced_pods_file(given.text("id"))});
   proxy::PodFence fence(host, {client, name, given.text("id"), pods, given.text("node")});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(ports, lan, {.client = client, .node = given.text("node")});
@@ -213,7 +214,7 @@ int remove(const bus::HostProgram& program) {
     if (all) all = std::move(s);
   };
   for (proxy::Mode mode : proxy::kModes) add(proxy::remove_rules(mode, name));
-  add(proxy::remove_policies(name, agents::enforced_pods_file(given.text("id"))));
+  add(proxy::remove_policies(name, pod_network::enforced_pods_file(given.text("id"))));
   add(proxy::PodFence::remove(name, given.text("id")));
   add(proxy::remove_upkept_rules(name));
   add(proxy::hold_balancer_addresses(proxy::balancer_interface(given.text("id")), {},
@@ -245,7 +246,7 @@ int main(int argc, char** argv) {
                        "10.244.0.0/16");
   program.options
       .number("dns-port", "PORT", "The --port of kubus-dns, to which port 53 of its Service leads",
-              agents::kDnsPort)
+              pod_network::kDnsPort)
       .range(1, UINT16_MAX);
   program.options.text("added-pod-cidr", "LIST", "Further ranges of Pods, separated by commas", "");
   program.options.text("service-cidr", "CIDR",

@@ -7,8 +7,8 @@
 #include "agents/proxy/conntrack/flows.h"
 #include "agents/proxy/conntrack/resets.h"
 #include "agents/proxy/nft/family.h"
-#include "bus/kit/aside.h"
-#include "services/common/host/node/pod_addresses.h"
+#include "bus/kit/background.h"
+#include "services/common/host/node/pod_network/pod_addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/policy/fenced_pods.h"
 
@@ -37,14 +37,14 @@ add rule {0} {1} {2} {0} daddr {3} reject
 }
 
 Status withhold_from_new_pods(const std::string& cluster_id, const std::set<ip::Address>& fenced) {
-  const std::string file = agents::fenced_pods_file(cluster_id);
+  const std::string file = pod_network::fenced_pods_file(cluster_id);
   if (fenced.empty()) {
     std::remove(file.c_str());
     return {};
   }
-  agents::AddressedPods list;
+  pod_network::AddressedPods list;
   list["fenced"].addresses.assign(fenced.begin(), fenced.end());
-  return write_atomically(file, agents::encode_addressed_pods(list), {.mode = kSecretMode});
+  return write_atomically(file, pod_network::encode_addressed_pods(list), {.mode = kSecretMode});
 }
 
 }  // namespace
@@ -88,13 +88,14 @@ std::string PodFence::next_commands(bool whole) {
 
 void PodFence::reset_clients(int rounds) {
   if (rounds == 0 || addresses_.empty()) return;
-  kit::run_aside(ports_, "conntrack", [servers = addresses_] { return reset_clients_of(servers); });
+  kit::run_in_background(ports_, "conntrack",
+                         [servers = addresses_] { return reset_clients_of(servers); });
   timer_ =
       ports_.clock.after(std::chrono::seconds(1), [this, rounds] { reset_clients(rounds - 1); });
 }
 
 Status PodFence::remove(const std::string& services_table, const std::string& cluster_id) {
-  std::remove(agents::fenced_pods_file(cluster_id).c_str());
+  std::remove(pod_network::fenced_pods_file(cluster_id).c_str());
   return Nftables::run(removal(services_table + kFenceSuffix));
 }
 

@@ -43,7 +43,7 @@ struct ProxyOptions {
   // empty.
   std::function<void()> restore = {};
   MachinePorts machine = {};
-  int dns_port = agents::kDnsPort;       // see Place
+  int dns_port = pod_network::kDnsPort;  // see Place
   std::vector<ip::Range> internal = {};  // see Place
   // Called together with `keep`. May be empty.
   std::function<void(FrontendsByService)> keep_frontends = {};

@@ -686,7 +686,7 @@ struct NodeAddressTest : ProxyTest {
     return has("cluster_ports", "10.77.0.1 . tcp . 80") != "none";
   }
 
-  std::vector<agents::Listener> listeners;
+  std::vector<sockets::Listener> listeners;
   std::string reported = "nothing";
   std::unique_ptr<bus::Subscription> reports = c.host("cloud").ports().bus.subscribe(
       bus::Subjects(c.client_options("").cluster).heartbeats("balancer"),
@@ -757,7 +757,7 @@ TEST(Listeners, AreTheSocketsThatWaitForClients) {
   auto read = [](const std::string& protocol, const std::string& lines) {
     std::istringstream table("  sl  local_address rem_address   st\n" + lines);
     std::string out;
-    for (const agents::Listener& l : agents::parse_listeners(table, protocol))
+    for (const sockets::Listener& l : sockets::parse_listeners(table, protocol))
       out += ip::text_of(l.address) + " " + std::to_string(l.port) + "/" + l.protocol + ";";
     return out;
   };

@@ -8,9 +8,9 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/host/node/endpoints.h"
-#include "services/common/host/node/guest_network.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/pod_network/guest_network.h"
 #include "services/common/kinds/balancing/node_addresses.h"
 
 namespace kubus::proxy {
@@ -94,7 +94,7 @@ class Writer {
     family_ = ip::family_of(cluster_ip);
     cluster_ip_ = ip::canonical(cluster_ip, family_);
     if (cluster_ip_.empty() || (family_ == ip::Family::kV6 && !here_.dual_stack)) return;
-    if (service_.annotation(agents::kAllPorts) == "true") return write_all_ports();
+    if (service_.annotation(containers::kAllPorts) == "true") return write_all_ports();
     ready_here_.clear();
     for (const auto* port : *spec_->ports()) write(*port);
     // A Pod with two addresses counts once.
@@ -144,8 +144,9 @@ class Writer {
   }
 
   bool is_served_by_dns_agent(int port) const {
-    return port == agents::kDnsPort && here_.dns_port != port && service_.name() == "kube-dns" &&
-           service_.ns() == "kube-system" && family_ == ip::family_of(text_of(spec_->cluster_ip()));
+    return port == pod_network::kDnsPort && here_.dns_port != port &&
+           service_.name() == "kube-dns" && service_.ns() == "kube-system" &&
+           family_ == ip::family_of(text_of(spec_->cluster_ip()));
   }
 
   int affinity_seconds() const {
@@ -239,7 +240,7 @@ void add_guest_dns(const Object& service, const Object& slice, const Place& here
     for (const char* protocol : {"udp", "tcp"}) {
       to->frontends.push_back({.address = e.address,
                                .protocol = protocol,
-                               .port = agents::kOwnDnsPort,
+                               .port = pod_network::kOwnDnsPort,
                                .endpoints = {agent},
                                .hides_pods = true});
     }
@@ -253,10 +254,11 @@ ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, 
   if (service.label("service.kubernetes.io/service-proxy-name")) return {};  // another proxy's
   std::vector<Object> proxied = slices;
   std::erase_if(proxied, [](const Object& slice) {
-    return slice.label("service.kubernetes.io/headless") || agents::is_guest_dns_slice(slice);
+    return slice.label("service.kubernetes.io/headless") || pod_network::is_guest_dns_slice(slice);
   });
   ServiceRules out = Writer(service, proxied, here, own).run();
-  if (auto slice = std::ranges::find_if(slices, agents::is_guest_dns_slice); slice != slices.end())
+  if (auto slice = std::ranges::find_if(slices, pod_network::is_guest_dns_slice);
+      slice != slices.end())
     add_guest_dns(service, *slice, here, &out);
   return out;
 }

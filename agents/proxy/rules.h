@@ -10,7 +10,7 @@
 
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/object.h"
-#include "services/common/host/node/dns_ports.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
 
 namespace kubus::proxy {
 
@@ -57,7 +57,7 @@ struct Place {
   std::string node, zone;
   bool dual_stack = false;  // otherwise IPv6 addresses get no frontends
   // Where the node's DNS agent serves the Service kube-dns, while that has no endpoints.
-  int dns_port = agents::kDnsPort;
+  int dns_port = pod_network::kDnsPort;
   // The ranges of ClusterIPs and Pods. An external address there would take others' traffic.
   std::vector<ip::Range> internal = {};
 };

@@ -11,7 +11,7 @@ inline constexpr char kGroupSeparator = '+';
 // Starts the group of a command that waits for Pods between its requests.
 inline constexpr const char* kSlowGroupPrefix = "slow-";
 // Starts the group of requests that only prepare or tidy up. `kubus undo last` skips them.
-inline constexpr const char* kAsideGroupPrefix = "kubus-aside-";
+inline constexpr const char* kNoUndoGroupPrefix = "kubus-aside-";
 
 // Returns the id for any request of the group. The client appends the unique part.
 inline std::string id_in_group(std::string_view group) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cli/command/verb.h"
+#include "cli/command/help.h"
 
 namespace kubus::cli {
 namespace {
@@ -23,7 +23,8 @@ TEST(Verbs, GracePeriodsCanBeLeftToEachPod) {
 }
 
 TEST(Verbs, HelpOfUpStartsWithTenOptionsAndShowsEachOnce) {
-  std::string help = help_of_options(verb("up"));
+  std::string help = help_of(verb("up"));
+  help.erase(0, help.find(":\n", help.find(verb("up").option_groups[0].title + ":\n")));
   size_t common = 0;
   Options options = options_of(verb("up"));
   for (const Option& o : options.all()) {

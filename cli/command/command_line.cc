@@ -5,11 +5,11 @@
 #include <iostream>
 #include <system_error>
 
+#include "cli/command/help.h"
 #include "cli/command/kubectl.h"
 #include "cli/command/remote.h"
 #include "cli/output/safe_output.h"
 #include "schemas/lib/base/nearest.h"
-#include "schemas/lib/base/strings.h"
 #include "schemas/lib/options/crash.h"
 #include "schemas/lib/options/program.h"
 
@@ -17,45 +17,6 @@ namespace kubus::cli {
 namespace {
 
 constexpr int kFailed = 1, kBadUsage = 2;
-constexpr size_t kNameColumn = 14;
-
-std::string padded(std::string text, size_t width) {
-  text.resize(std::max(text.size() + 1, width), ' ');
-  return text;
-}
-
-void print_overview(std::ostream& out) {
-  out << "Kubus, a cluster orchestrator on a message bus\n\nUsage: kubus VERB [options]\n";
-  for (int g = 0; g < static_cast<int>(VerbGroup::kHidden); ++g) {
-    out << "\n" << title_of(static_cast<VerbGroup>(g)) << ":\n";
-    for (const Verb* v : all_verbs()) {
-      if (v->group == static_cast<VerbGroup>(g))
-        out << "  " << padded(v->name, kNameColumn) << v->summary << "\n";
-    }
-  }
-  out << "\n`kubus help VERB` shows the options and examples of a verb.\n";
-}
-
-void print_examples(const std::vector<Example>& examples) {
-  size_t width = 0;
-  for (const Example& e : examples) {
-    if (!e.comment.empty()) width = std::max(width, e.command.size() + 2);
-  }
-  std::cout << "\nExamples:\n";
-  for (const Example& e : examples) {
-    std::cout << "  "
-              << (e.comment.empty() ? e.command : padded(e.command, width) + "# " + e.comment)
-              << "\n";
-  }
-}
-
-void print_help(const Verb& verb) {
-  std::cout << verb.summary << "\n\nUsage:\n";
-  for (const std::string& form : verb.usage) std::cout << "  kubus " << form << "\n";
-  if (!verb.details.empty()) std::cout << "\n" << verb.details << "\n";
-  std::cout << help_of_options(verb);
-  if (!verb.examples.empty()) print_examples(verb.examples);
-}
 
 int report(const Error& error) {
   std::cerr << error_report(error);
@@ -86,8 +47,11 @@ int report_bad_option(const Verb& verb, const std::vector<std::string>& argument
                       const Error& error) {
   if (!error.causes.empty() && kubectl_has_option(verb.name, error.causes[0].field))
     return refer_to_kubectl(error.message, verb.name, arguments);
+  std::string topic = verb.name;
+  if (!arguments.empty() && find_subcommand(verb, arguments[0]) != nullptr)
+    topic += " " + arguments[0];
   std::string help =
-      error.message.ends_with('?') ? "" : fmt::format("; see `kubus help {}`", verb.name);
+      error.message.ends_with('?') ? "" : fmt::format("; see `kubus help {}`", topic);
   return report({Code::kBadRequest, error.message + help});
 }
 
@@ -95,7 +59,7 @@ int run(const Verb& verb, const std::vector<std::string>& arguments) {
   if (Status s = check_cluster_options(verb, arguments); !s) return report(s.error());
   auto options = options_of(verb).parse(arguments);
   if (!options) return report_bad_option(verb, arguments, options.error());
-  if (options->flag("help")) return print_help(verb), 0;
+  if (options->flag("help")) return (std::cout << help_of(verb, options->words())), 0;
   if (std::string part = kubectl_only_part(verb.name, *options); !part.empty())
     return refer_to_kubectl(fmt::format("kubus has no `{}`", part), verb.name, arguments);
   int exit_code = 0;
@@ -109,65 +73,6 @@ int run(const Verb& verb, const std::vector<std::string>& arguments) {
 }
 
 }  // namespace
-
-const char* title_of(VerbGroup group) {
-  switch (group) {
-    case VerbGroup::kCluster:
-      return "Cluster";
-    case VerbGroup::kObjects:
-      return "Objects";
-    case VerbGroup::kNodes:
-      return "Nodes";
-    case VerbGroup::kContainers:
-      return "Containers";
-    case VerbGroup::kHistory:
-      return "History";
-    case VerbGroup::kIntegration:
-      return "Integration";
-    case VerbGroup::kHidden:
-      break;
-  }
-  return "Hidden";
-}
-
-Options options_of(const Verb& verb) {
-  Options out;
-  out.flag("help,h", "Show this help");
-  out.text("state", "DIR",
-           "State directory of the cluster (default: $KUBUS_STATE, else ~/.kubus/default)");
-  add_cluster_options(verb, &out);
-  if (verb.reads_history)
-    out.text("file", "FILE", "Read this exported file instead of a running cluster");
-  if (verb.declare) verb.declare(&out);
-  return out;
-}
-
-std::string help_of_options(const Verb& verb) {
-  std::vector<Option> left = options_of(verb).all();
-  std::vector<OptionGroup> groups = verb.option_groups;
-  groups.push_back({groups.empty() ? "Options" : "Other options", "*"});
-  std::string out;
-  for (const OptionGroup& group : groups) {
-    Options shown;
-    for (const std::string& name : split(group.names, ' ')) {
-      auto matches = [&](const Option& o) {
-        return name.ends_with('*') ? o.name.starts_with(name.substr(0, name.size() - 1))
-                                   : o.name == name;
-      };
-      for (const Option& o : left) {
-        if (matches(o)) shown.flag(o.name, "") = o;  // appends a copy, of any type
-      }
-      std::erase_if(left, matches);
-    }
-    out += fmt::format("\n{}:\n{}", group.title, shown.help());
-  }
-  return out;
-}
-
-const Verb* find_verb(std::string_view name) {
-  auto found = std::ranges::find(all_verbs(), name, &Verb::name);
-  return found == all_verbs().end() ? nullptr : *found;
-}
 
 std::vector<std::string> verb_first(std::vector<std::string> arguments) {
   for (auto at = arguments.begin(); at < arguments.end(); ++at) {
@@ -190,7 +95,7 @@ static int run_words(const std::vector<std::string>& given) {
   if (help && arguments.size() > 1) {
     name = arguments[1];
   } else if (help || name.empty()) {
-    print_overview(help ? std::cout : std::cerr);
+    (help ? std::cout : std::cerr) << overview();
     return help ? 0 : kBadUsage;
   }
   if (name == "--version") return (std::cout << "kubus " << version() << "\n"), 0;
@@ -200,7 +105,7 @@ static int run_words(const std::vector<std::string>& given) {
   const Verb* verb = find_verb(name);
   if (verb == nullptr)
     return report_unknown_verb(name, help ? std::vector<std::string>{"--help"} : rest);
-  if (help) return print_help(*verb), 0;
+  if (help) return (std::cout << help_of(*verb, {rest.begin() + 1, rest.end()})), 0;
   if (verb->rewrite != nullptr) rest = verb->rewrite(options_of(*verb), std::move(rest));
   return run(*verb, rest);
 }

@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "cli/command/command_line.h"
+#include "cli/command/help.h"
 #include "cli/command/remote.h"
 #include "schemas/lib/base/strings.h"
 
@@ -143,8 +144,12 @@ class Completer {
   Completions run(const Texts& before) {
     bool help = before == Texts{"help"};
     const Verb* verb = before.empty() ? nullptr : find_verb(before[0]);
+    const Verb* explained =
+        before.size() == 2 && before[0] == "help" ? find_verb(before[1]) : nullptr;
     if (verb != nullptr) {
       in_verb(*verb, before);
+    } else if (explained != nullptr) {
+      for (const Subcommand& one : explained->subcommands) offer(one.name);
     } else if (help || before.empty() || before[0].starts_with('-')) {
       before_verb(help ? Texts() : before);
     }
@@ -177,10 +182,20 @@ class Completer {
     if (!current_.starts_with('-')) {
       for (const std::string& form : verb.usage) offer_for(slots_of(form, options));
     } else if (size_t equals = current_.find('='); equals == std::string::npos) {
-      for (const Option& o : options.all()) offer(std::string("--").append(o.name));
+      offer_options(verb, options);
     } else if (const Option* o = option_named(options, current_.substr(0, equals))) {
       offer_values(*o, current_.substr(0, equals + 1));
     }
+  }
+
+  void offer_options(const Verb& verb, const Options& options) {
+    std::vector<Option> offered = options.all();
+    if (const Subcommand* named = words_.empty() ? nullptr : find_subcommand(verb, words_[0])) {
+      const HelpTopic topic = topic_of(verb, *named);
+      offered = topic.options;
+      offered.insert(offered.end(), topic.inherited.begin(), topic.inherited.end());
+    }
+    for (const Option& o : offered) offer(std::string("--").append(o.name));
   }
 
   // Collects the words and the options that select the cluster. Returns the option whose value is

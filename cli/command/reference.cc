@@ -3,8 +3,7 @@
 #include <sstream>
 
 #include "agents/machine/interface/commands.h"
-#include "cli/command/command_line.h"
-#include "cli/command/verb.h"
+#include "cli/command/help.h"
 #include "schemas/lib/base/ascii.h"
 #include "schemas/lib/base/replaced.h"
 #include "schemas/lib/options/program.h"
@@ -26,13 +25,6 @@ void for_each_group(F&& f) {
     }
     f(title_of(static_cast<VerbGroup>(g)), verbs);
   }
-}
-
-// Those that a verb has beyond --help and --state.
-std::vector<Option> own_options(const Verb& verb) {
-  std::vector<Option> out = options_of(verb).all();
-  out.erase(out.begin(), out.begin() + 2);
-  return out;
 }
 
 std::vector<Option> common_options() {
@@ -63,15 +55,17 @@ void add_option_table(const std::vector<Option>& options, std::ostream& out) {
   out << "\n";
 }
 
-void add_section(const Verb& verb, std::ostream& out) {
-  out << "### " << verb.name << "\n\n" << verb.summary << ".\n\n```\n";
-  for (const std::string& form : verb.usage) out << "kubus " << form << "\n";
+void add_section(std::string_view heading, const HelpTopic& topic, std::ostream& out) {
+  out << heading << " " << topic.command << "\n\n" << topic.summary << ".\n\n```\n";
+  for (const std::string& form : topic.usage) out << "kubus " << form << "\n";
   out << "```\n\n";
-  if (!verb.details.empty()) out << verb.details << "\n\n";
-  add_option_table(own_options(verb), out);
-  if (verb.examples.empty()) return;
+  if (!topic.details.empty()) out << topic.details << "\n\n";
+  std::vector<Option> own = topic.options;
+  std::erase_if(own, [](const Option& o) { return has_name("help state", o.name); });
+  add_option_table(own, out);
+  if (topic.examples.empty()) return;
   out << "Examples:\n\n```\n";
-  for (const Example& e : verb.examples)
+  for (const Example& e : topic.examples)
     out << e.command << (e.comment.empty() ? "" : "  # " + e.comment) << "\n";
   out << "```\n\n";
 }
@@ -102,7 +96,13 @@ Page man_page(const Verb& verb) {
   out << ".fi\n";
   if (!verb.details.empty()) out << ".SH DESCRIPTION\n\\&" << roff(verb.details) << "\n";
   out << ".SH OPTIONS\n";
-  add_man_options(options_of(verb).all(), out);
+  add_man_options(topic_of(verb).options, out);
+  if (!verb.subcommands.empty()) out << ".SH SUBCOMMANDS\n";
+  for (const Subcommand& one : verb.subcommands) {
+    out << ".SS " << roff(one.name) << "\n\\&" << roff(one.summary) << ".\n";
+    if (!one.details.empty()) out << ".PP\n\\&" << roff(one.details) << "\n";
+    add_man_options(topic_of(verb, one).options, out);
+  }
   if (!verb.examples.empty()) {
     out << ".SH EXAMPLES\n.nf\n";
     for (const Example& e : verb.examples)
@@ -119,8 +119,9 @@ Page markdown_reference() {
   std::ostringstream out;
   out << "# CLI reference\n\n<!-- Written by `kubus generate docs`. Change the verbs instead. "
          "-->\n\n"
-         "`kubus VERB [options]` manages clusters and their objects. `kubus help VERB` shows the "
-         "same text. Options and names may be mixed; `--` ends the options.\n\n"
+         "`kubus VERB [options]` manages clusters and their objects. `kubus help VERB "
+         "[SUBCOMMAND]` "
+         "shows the same text. Options and names may be mixed; `--` ends the options.\n\n"
          "`POINT` stands for a revision (`1200`), a time (`2026-11-23T05:00:00Z`, or `05:38:44` in "
          "the local zone) or an age "
          "(`-10m`).\n\nExit code: "
@@ -128,7 +129,10 @@ Page markdown_reference() {
   add_option_table(common_options(), out);
   for_each_group([&](const char* title, const std::vector<const Verb*>& verbs) {
     out << "## " << title << "\n\n";
-    for (const Verb* v : verbs) add_section(*v, out);
+    for (const Verb* v : verbs) {
+      add_section("###", topic_of(*v), out);
+      for (const Subcommand& one : v->subcommands) add_section("####", topic_of(*v, one), out);
+    }
   });
   out << "## Settings\n\nThe options of `up` and `join` that a cluster "
          "[keeps](configuration.md).\n\n"

@@ -42,6 +42,14 @@ struct OptionGroup {
       names;  // separated by spaces; "oidc-*": all with that prefix that no earlier name has
 };
 
+// What a verb's first word selects. Its help has the verb's forms and examples with that word.
+struct Subcommand {
+  std::string name;
+  std::string summary;       // as a verb's
+  std::string options = {};  // their names, separated by spaces; the verb declares them
+  std::string details = {};
+};
+
 // The sections of help and manual, in their order.
 enum class VerbGroup : uint8_t {
   kCluster,
@@ -71,6 +79,8 @@ struct Verb {
   bool reads_history = false;  // accepts --file: an exported file instead of a running cluster
   VerbScope scope = VerbScope::kOfGroup;
   std::vector<OptionGroup> option_groups = {};  // the remaining options follow them
+  std::vector<Subcommand> subcommands = {};
+  std::string shared_options = {};  // of the verb and all its subcommands, separated by spaces
   // Changes the arguments before they are parsed, for a verb with another program's habits.
   std::vector<std::string> (*rewrite)(const Options&, std::vector<std::string>) = nullptr;
 };
@@ -78,9 +88,19 @@ struct Verb {
 // Every verb, in alphabetical order.
 const std::vector<const Verb*>& all_verbs();
 
-// The options of a verb, --help and --state first.
+// These return null if there is none with that name.
+const Verb* find_verb(std::string_view name);
+const Subcommand* find_subcommand(const Verb& verb, std::string_view name);
+
+// The options of a verb and of its subcommands, --help and --state first.
 Options options_of(const Verb& verb);
-// Returns their help, group by group.
-std::string help_of_options(const Verb& verb);
+// Whether `name` is among the names, which are separated by spaces.
+bool has_name(std::string_view names, std::string_view name);
+// Returns the subcommands that name the option as theirs.
+std::vector<std::string> subcommands_with(const Verb& verb, std::string_view option);
+// Returns kBadRequest if an option belongs only to other subcommands than the first word, and isn't
+// among the names in `ignored`.
+Status check_subcommand_options(const Verb& verb, const OptionValues& given,
+                                std::string_view ignored = "");
 
 }  // namespace kubus::cli

@@ -92,13 +92,13 @@ Status check_admission(Session& session, const Place& place, const Workload& wor
 }
 
 Status check_admission(Session& session, const Place& place, const Translation& draft,
-                       const Standing& standing) {
+                       const ClusterFacts& facts) {
   const Object ns = namespace_of(session, place);
   if (!ns) return {};
   for (const Workload& workload : draft.workloads) {
-    const auto running = standing.workloads.find(workload.service);
-    if (running != standing.workloads.end() && !(confinement_against(ns, running->second).empty() &&
-                                                 security_against(ns, running->second).empty()))
+    const auto running = facts.workloads.find(workload.service);
+    if (running != facts.workloads.end() && !(confinement_against(ns, running->second).empty() &&
+                                              security_against(ns, running->second).empty()))
       continue;
     if (Status s = check_service_in(ns, session, place, workload); !s) return s;
   }

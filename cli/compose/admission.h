@@ -1,8 +1,8 @@
 // Finds the services whose Pods their namespace would refuse, by its confinement or Pod Security.
 #pragma once
 
+#include "cli/compose/cluster_facts.h"
 #include "cli/compose/owned.h"
-#include "cli/compose/standing.h"
 
 namespace kubus::cli::compose {
 
@@ -12,6 +12,6 @@ Status check_admission(Session& session, const Place& place, const Workload& wor
 // The same for all services, before anything is built. Leaves out those that already run against
 // the rules, because only a later step shows whether they need new Pods.
 Status check_admission(Session& session, const Place& place, const Translation& draft,
-                       const Standing& standing);
+                       const ClusterFacts& facts);
 
 }  // namespace kubus::cli::compose

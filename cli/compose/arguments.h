@@ -9,8 +9,8 @@
 namespace kubus::cli::compose {
 
 void add_daily_options(Options* options);
-// kBadRequest: an option belongs to another subcommand.
-Status check_options_of(const std::string& subcommand, const OptionValues& options);
+// Returns kBadRequest if --pull has an unknown value.
+Status check_pull_option(const OptionValues& options);
 
 // Returns the arguments as Options::parse() needs them. In Docker, a letter means another option in
 // each subcommand, and the command of `exec` and `run` follows the service without "--".

@@ -7,7 +7,7 @@
 
 #include "cli/images/compression.h"
 #include "cli/images/image_archive.h"
-#include "cli/objects/importing.h"
+#include "cli/images/importing.h"
 #include "schemas/lib/base/architecture.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_fields.h"

@@ -7,7 +7,7 @@
 
 #include "cli/compose/builder.h"
 #include "cli/compose/selecting.h"
-#include "cli/objects/importing.h"
+#include "cli/images/importing.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/architecture.h"
 #include "schemas/lib/base/error_codes.h"

@@ -13,8 +13,8 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/kept/transient_volumes.h"
 
@@ -70,7 +70,7 @@ class CarryPlanner {
     containers.reserve(all.size());
     for (const Predecessor& one : all) containers.push_back({one.pod, one.name});
     auto answers = kept::transient_volumes(session_, fetch_for(session_), containers,
-                                           agents::kCheckTransientVolumes);
+                                           containers::kCheckTransientVolumes);
     for (size_t i = 0; i < all.size(); ++i) {
       if (!answers[i]) {
         on_no_answer(all[i], answers[i].error());
@@ -89,7 +89,7 @@ class CarryPlanner {
   static bool begins_to_keep(const Predecessor& one) {
     return !value_at(pod_template_of(one.manifest()), "/metadata/annotations/kubus.io~1replica")
                 .is_null() &&
-           !one.pod.annotation(agents::kReplica);
+           !one.pod.annotation(containers::kReplica);
   }
 
   // Returns the configuration of the container's image from another node; null if none has it.
@@ -166,8 +166,8 @@ class CarryPlanner {
     });
     const bool stops_first = one.manifest().at("kind") == "Job" ||
                              value_at(one.manifest(), "/spec/strategy/type") == "Recreate";
-    return is_among(agents::annotation_values(filled), text_in(next.mount, "name")) && !is_shared &&
-           stops_first && text_in(next.mount, "subPath").empty() &&
+    return is_among(containers::annotation_values(filled), text_in(next.mount, "name")) &&
+           !is_shared && stops_first && text_in(next.mount, "subPath").empty() &&
            (one.replica == 1 || !text_in(next.mount, "subPathExpr").empty());
   }
 
@@ -178,8 +178,8 @@ class CarryPlanner {
     auto present =
         session_.get({&schema::builtin_kind("", "persistentvolumeclaims"), place_.ns, claim});
     if (!present && present.error().code != Code::kNotFound) return present.error();
-    const std::string_view attempted = one.pod.annotation(agents::kCarryVolumes).value_or("");
-    const bool is_further_path = !folder.empty() && one.pod.annotation(agents::kReplica);
+    const std::string_view attempted = one.pod.annotation(containers::kCarryVolumes).value_or("");
+    const bool is_further_path = !folder.empty() && one.pod.annotation(containers::kReplica);
     if (present && !is_further_path && attempted.find('"' + claim + '/') == std::string_view::npos)
       return Error(Code::kConflict,
                    "the claim " + claim + " exists already, and may hold other files");
@@ -191,7 +191,7 @@ class CarryPlanner {
       return Error(Code::kConflict,
                    "its Pods and the claim " + claim + " wouldn't be on one machine");
     if (!folder.empty())
-      folder.replace(0, agents::kReplicaFolder.size(), std::to_string(one.replica));
+      folder.replace(0, containers::kReplicaFolder.size(), std::to_string(one.replica));
     make_object(out_.pods[one.pod.key()], one.name)[path] = claim + "/" + folder;
     return {};
   }
@@ -205,7 +205,7 @@ class CarryPlanner {
   std::set<std::string> refusals_;
 };
 
-// Returns the Pod template without the names of mounted snapshots, and the labels that a Job gets.
+// Returns the Pod template without the names of mounted copies, and the labels that a Job gets.
 json::object lasting_part(json::object workload) {
   make_object(pod_template_in(workload), "metadata").erase("labels");
   for (json::value& volume : make_array(pod_spec_in(workload), "volumes")) {
@@ -258,7 +258,7 @@ Result<Carrying> plan_carrying(Session& session, const Place& place,
       size_t replica = 0;
       for (const Object& pod : replicas_among(*pods, name)) {
         replica =
-            leading_integer<size_t>(pod.annotation(agents::kReplica).value_or(""), replica + 1);
+            leading_integer<size_t>(pod.annotation(containers::kReplica).value_or(""), replica + 1);
         if (pod.field("status.phase") == "Running") all.push_back({&step, pod, name, replica});
       }
     }

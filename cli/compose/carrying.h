@@ -11,7 +11,7 @@
 namespace kubus::cli::compose {
 
 struct Carrying {
-  std::map<ObjectKey, boost::json::object> pods;  // with the values of agents::kCarryVolumes
+  std::map<ObjectKey, boost::json::object> pods;  // with the values of containers::kCarryVolumes
   std::map<std::string, std::string> nodes;       // of the claims that get the files
 };
 

@@ -51,7 +51,7 @@ class ComposeTest : public testing::Test {
     if (!project) return {};
     project_ = *std::move(project);
     project_.earlier_services = earlier_;
-    project_.standing = standing_;
+    project_.facts = facts_;
     report_ = Report();
     return translate(project_, &report_);
   }
@@ -115,7 +115,7 @@ class ComposeTest : public testing::Test {
 
   std::filesystem::path directory_;
   std::set<std::string> earlier_;
-  Standing standing_;
+  ClusterFacts facts_;
   Project project_;
   Report report_;
 };
@@ -558,14 +558,14 @@ TEST_F(ComposeTest, ServicesWithOneNetworkShareAPod) {
 }
 
 TEST_F(ComposeTest, WhatTheImageDeclaresCountsOnlyForNewServices) {
-  standing_.images["a"] = {"i", "",
-                           json::parse(R"({"Volumes": {"/data/": {}},
+  facts_.images["a"] = {"i", "",
+                        json::parse(R"({"Volumes": {"/data/": {}},
       "ExposedPorts": {"3000/tcp": {}},
       "Healthcheck": {"Test": ["CMD", "check"], "Interval": 5000000000}})")
-                               .as_object()};
+                            .as_object()};
   const std::string probe = "/spec/containers/0/readinessProbe";
   EXPECT_EQ(part_of("", "/spec/volumes"), "missing");
-  standing_.format = Format::kLikeDocker;
+  facts_.format = Format::kLikeDocker;
   EXPECT_THAT(part_of("", "/spec/volumes/0"), HasSubstr("volumes-of-a.p"));
   EXPECT_THAT(part_of("    x-kubus-disposable: /data\n", "/spec/volumes/0"), HasSubstr("emptyDir"));
   EXPECT_EQ(part_of("    tmpfs: /data\n", "/spec/volumes/1"), "missing");
@@ -575,7 +575,7 @@ TEST_F(ComposeTest, WhatTheImageDeclaresCountsOnlyForNewServices) {
       part_of("    x-kubus-domain: a.example\n", "/spec/containers/0/startupProbe/tcpSocket/port"),
       "3000");
   EXPECT_EQ(part_of("", probe), "missing");
-  standing_.format = Format::kNewProject;
+  facts_.format = Format::kNewProject;
   EXPECT_EQ(
       part_of("    healthcheck: {retries: 9}\n", probe),
       R"({"exec":{"command":["check"]},"periodSeconds":5,"timeoutSeconds":30,"failureThreshold":9})");
@@ -617,22 +617,22 @@ TEST_F(ComposeTest, AMisspelledKeyOfAVolumeNamesWhatIsMissing) {
 }
 
 TEST_F(ComposeTest, AnUnknownImageKeepsTheVolumesOfTheRunningOne) {
-  standing_.format = Format::kNewProject;
-  standing_.workloads["a"] = only_workload("    x-kubus-keep: [/data]\n");
-  EXPECT_EQ(only_workload(""), standing_.workloads["a"]);
+  facts_.format = Format::kNewProject;
+  facts_.workloads["a"] = only_workload("    x-kubus-keep: [/data]\n");
+  EXPECT_EQ(only_workload(""), facts_.workloads["a"]);
 }
 
 TEST_F(ComposeTest, TemporaryFoldersGetAClaimOnlyOnRequest) {
-  standing_.format = Format::kNewProject;
+  facts_.format = Format::kNewProject;
   for (const std::string path : {"/tmp", "/var/tmp", "/run", "/var/run"}) {
-    standing_.workloads.clear();
-    standing_.images["a"] = {"i", "", json::object{{"Volumes", json::object{{path + "/", 0}}}}};
+    facts_.workloads.clear();
+    facts_.images["a"] = {"i", "", json::object{{"Volumes", json::object{{path + "/", 0}}}}};
     EXPECT_THAT(part_of("", "/spec/volumes/0"), HasSubstr("emptyDir"));
     EXPECT_EQ(only_workload("    x-kubus-domain: a.example\n").at("spec").at("strategy").at("type"),
               "RollingUpdate");
     const json::object kept = only_workload("    x-kubus-keep: " + path + "\n");
     EXPECT_THAT(part_of(kept, "/spec/volumes/0"), HasSubstr("volumes-of-a.p"));
-    standing_.workloads["a"] = kept;
+    facts_.workloads["a"] = kept;
     EXPECT_EQ(only_workload(""), kept);
   }
   EXPECT_THAT(part_of("    volumes: [/tmp/logs]\n", "/spec/volumes/0"), HasSubstr("volumes-of-a"));
@@ -690,7 +690,7 @@ TEST_F(ComposeTest, ALargeFileIsNotReadWhole) {
 }
 
 TEST_F(ComposeTest, OnlyFilesThatNobodyWritesTravel) {
-  standing_.is_elsewhere = true;
+  facts_.is_elsewhere = true;
   write("nginx.conf", "text");
   write("data/rows.db", "rows");
   write("large/file", std::string((1 << 20) + 1, 'x'));
@@ -708,7 +708,7 @@ TEST_F(ComposeTest, OnlyFilesThatNobodyWritesTravel) {
                             {"./absent:/d:ro", "write `absent:/d`"}};
   for (const auto& [volumes, advice] : cases) EXPECT_THAT(advice_for(volumes), HasSubstr(advice));
   EXPECT_EQ(advice_for("./nginx.conf:/etc/nginx.conf, ./data:/d:ro"), "sent");
-  standing_.workloads["a"] = only_workload("    volumes: [/srv/data:/d:ro]\n");
+  facts_.workloads["a"] = only_workload("    volumes: [/srv/data:/d:ro]\n");
   EXPECT_EQ(advice_for("./data:/d:ro"), "");
 }
 

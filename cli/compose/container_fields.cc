@@ -13,7 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/host/image/name.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli::compose {
@@ -167,7 +167,7 @@ void set_user(Service& s, const Node& v) {
   std::string user = v.text.substr(0, colon);
   std::string group = colon == std::string::npos ? "" : v.text.substr(colon + 1);
   if (user != "root" && !is_number(user)) {
-    s.annotate(agents::kUserName, user);
+    s.annotate(containers::kUserName, user);
     // The runtime takes the user's primary group, which has the same name by convention.
     if (group == user) group.clear();
     user.clear();
@@ -238,7 +238,7 @@ void set_security_opt(Service& s, const Node& v) {
 void set_sysctls(Service& s, const Node& v) {
   json::array list;
   for (const auto& [name, value] : as_map(v).members) {
-    const auto& safe = agents::kSafeSysctls;
+    const auto& safe = containers::kSafeSysctls;
     if (std::find(safe.begin(), safe.end(), name) == safe.end()) {
       s.report.error(value, "nodes don't let Pods set the sysctl " + name +
                                 "; set it in the command of a privileged service");

@@ -14,7 +14,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/history/releasing/readiness.h"
 
@@ -110,15 +110,15 @@ std::set<std::string> affected_services(const Translation& translation,
 json::object annotations_for(const Object& pod, const std::string& name,
                              const ContainerChange& change) {
   const json::value status = container_status(fields_in(pod), name);
-  const bool is_stopped = pod.annotation(agents::stop_annotation(name)) == "true";
-  const bool has_completed = pod.annotation(agents::kKeepContainerFiles) &&
+  const bool is_stopped = pod.annotation(containers::stop_annotation(name)) == "true";
+  const bool has_completed = pod.annotation(containers::kKeepContainerFiles) &&
                              value_at(status, "/state/terminated/exitCode") == 0;
   if (change.kind == ChangeKind::kStart && !is_stopped && !has_completed) return {};
-  json::object out{{agents::kKeepContainerFiles, "true"}, {agents::kStopSeconds, nullptr}};
-  out[agents::restart_annotation(name)] = text_in(status, "containerID");
-  out[agents::stop_annotation(name)] = nullptr;
-  if (change.kind == ChangeKind::kStop) out[agents::stop_annotation(name)] = "true";
-  if (change.grace_seconds) out[agents::kStopSeconds] = std::to_string(*change.grace_seconds);
+  json::object out{{containers::kKeepContainerFiles, "true"}, {containers::kStopSeconds, nullptr}};
+  out[containers::restart_annotation(name)] = text_in(status, "containerID");
+  out[containers::stop_annotation(name)] = nullptr;
+  if (change.kind == ChangeKind::kStop) out[containers::stop_annotation(name)] = "true";
+  if (change.grace_seconds) out[containers::kStopSeconds] = std::to_string(*change.grace_seconds);
   return out;
 }
 
@@ -131,11 +131,11 @@ Error unchanged_container(const ObjectKey& pod, std::string_view name, std::stri
 
 std::vector<Object> replicas_among(std::vector<Object> pods, const std::string& service) {
   std::erase_if(pods, [&](const Object& pod) {
-    return pod.terminating() || pods::is_finished(pod) || pod.annotation(agents::kAttended) ||
+    return pod.terminating() || pods::is_finished(pod) || pod.annotation(containers::kAttended) ||
            container_named(as_workload(fields_in(pod)), service).is_null();
   });
   std::ranges::sort(pods, {}, [](const Object& pod) {
-    return std::tuple(leading_integer<int>(pod.annotation(agents::kReplica).value_or("")),
+    return std::tuple(leading_integer<int>(pod.annotation(containers::kReplica).value_or("")),
                       pod.meta().creation_timestamp().value_or(0), pod.name());
   });
   return pods;
@@ -148,7 +148,8 @@ Result<std::vector<Object>> running_replicas(Session& session, const Place& plac
   std::vector<Object> out;
   int64_t number = 0;
   for (const Object& pod : replicas_among(*std::move(all), service)) {
-    number = leading_integer<int64_t>(pod.annotation(agents::kReplica).value_or(""), number + 1);
+    number =
+        leading_integer<int64_t>(pod.annotation(containers::kReplica).value_or(""), number + 1);
     if ((index == 0 || index == number) &&
         container_runs(container_status(fields_in(pod), service)))
       out.push_back(pod);
@@ -176,7 +177,7 @@ Status change_containers(Session& session, const Place& place, const Object& wor
     json::object annotations = annotations_for(pod, service, change);
     if (annotations.empty()) continue;
     // After a restart, `undo last` still means the release.
-    auto sent = call_aside(session, annotate_request(pod.key(), std::move(annotations)));
+    auto sent = call_without_undo(session, annotate_request(pod.key(), std::move(annotations)));
     if (!sent && sent.error().code != Code::kNotFound) return sent.error();
     asked.push_back(pod);
   }
@@ -185,9 +186,9 @@ Status change_containers(Session& session, const Place& place, const Object& wor
     if (done) done = await_change(session, pod, service, stops, deadline);
     if (done || change.kind == ChangeKind::kStart) continue;
     // A node of an earlier release would follow the request when it is upgraded.
-    (void)call_aside(session,
-                     annotate_request(pod.key(), {{agents::stop_annotation(service), nullptr},
-                                                  {agents::restart_annotation(service), nullptr}}));
+    (void)call_without_undo(
+        session, annotate_request(pod.key(), {{containers::stop_annotation(service), nullptr},
+                                              {containers::restart_annotation(service), nullptr}}));
   }
   if (!done) return done;
   if (!asked.empty()) fmt::print("{} {}\n", service, kDone[static_cast<size_t>(change.kind)]);
@@ -198,7 +199,7 @@ Status change_containers(Session& session, const Place& place, const Object& wor
 Status change_services(Session& session, const Place& place, const Translation& translation,
                        const std::vector<std::string>& services, const ContainerChange& change,
                        const Deadline& deadline) {
-  begin_aside_command(session);
+  begin_command_without_undo(session);
   auto running = workloads_of(session, place);
   if (!running) return running.error();
   const std::set<std::string> affected = affected_services(translation, services, change.kind);

@@ -8,7 +8,7 @@
 #include "cli/compose/selecting.h"
 #include "cli/objects/command_group.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -45,7 +45,7 @@ json::object describing_pod(const Place& place, const ImageQuestion& question,
   json::object metadata{
       {"name", name},
       {"labels", {{kProjectLabel, place.project}, {kServiceLabel, kDescriberLabel}}},
-      {"annotations", {{agents::kDescribeImages, "true"}, {agents::kAttended, "true"}}}};
+      {"annotations", {{containers::kDescribeImages, "true"}, {containers::kAttended, "true"}}}};
   return {{"apiVersion", "v1"}, {"kind", "Pod"}, {"metadata", metadata}, {"spec", spec}};
 }
 
@@ -54,12 +54,12 @@ Result<ObjectKey> create_describer(Session& session, const Place& place,
   json::object pod =
       describing_pod(place, question,
                      "pull-" + question.container + "-" + session.host().ports().random.suffix(5));
-  auto created = call_aside(session, apply_request(place, pod));
+  auto created = call_without_undo(session, apply_request(place, pod));
   if (!created && created.error().code == Code::kForbidden) {
     // A quota can demand requests and limits.
     (*containers_in(make_object(pod, "spec"))[0])["resources"] = kubus::object_in(
         container_named(question.workload->object, question.container), "resources");
-    created = call_aside(session, apply_request(place, pod));
+    created = call_without_undo(session, apply_request(place, pod));
   }
   if (!created) return Error(Code::kUnavailable, created.error().message);
   return key_in(place, pod);
@@ -73,7 +73,7 @@ Result<json::object> description_in(const Object& object) {
   const std::string_view reason = text_in(waiting, "reason");
   json::error_code code;
   if (json::value answer = json::parse(text_in(waiting, "message"), code);
-      reason == agents::kDescribedReason && answer.is_object())
+      reason == containers::kDescribedReason && answer.is_object())
     return answer.get_object();
   if (reason.find("Image") != std::string_view::npos)
     return Error(Code::kNotFound, line_at(waiting, "/message"));
@@ -104,7 +104,7 @@ Result<json::object> await_description(Session& session, const ObjectKey& key,
         return !pod || !pod.field("spec.nodeName").value_or("").empty();
       }))
     (void)await_object(session, key, deadline, is_answered);
-  (void)call_aside(session, kit::delete_request(key, 0, {}));
+  (void)call_without_undo(session, kit::delete_request(key, 0, {}));
   return out;
 }
 
@@ -118,7 +118,7 @@ std::vector<Result<json::object>> describe_images(Session& session, const Place&
   auto left = pods_of(session, place, {kDescriberLabel});
   for (const Object& pod : left ? *left : std::vector<Object>()) {
     if (pod.field("status.phase") == "Failed")
-      (void)call_aside(session, kit::delete_request(pod.key(), 0, {}));
+      (void)call_without_undo(session, kit::delete_request(pod.key(), 0, {}));
   }
   std::vector<Result<ObjectKey>> pods;
   pods.reserve(questions.size());

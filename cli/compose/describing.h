@@ -14,8 +14,8 @@ struct ImageQuestion {
   std::string container, image, pull_policy;
 };
 
-// Returns the description of each image, as agents::kDescribeImages defines it. kNotFound: a node
-// has tried, and can't pull it.
+// Returns the description of each image, as containers::kDescribeImages defines it. kNotFound: a
+// node has tried, and can't pull it.
 std::vector<Result<boost::json::object>> describe_images(
     Session& session, const Place& place, const std::vector<ImageQuestion>& questions,
     const Deadline& deadline);

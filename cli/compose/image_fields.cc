@@ -12,8 +12,8 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/image/sha256.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -46,20 +46,20 @@ std::string folder_for_path(const std::string& path) {
 std::string mount_replica_folder(Service& s, const Node& at, const Mount& m) {
   const std::string claim = claim_of_unnamed_volumes(s.project.name, s.name);
   if (!s.container.contains("env")) {
-    json::object variable{{"name", agents::kReplicaVariable}};
+    json::object variable{{"name", containers::kReplicaVariable}};
     make_object(make_object(variable, "valueFrom"), "fieldRef")["fieldPath"] =
-        fmt::format("metadata.annotations['{}']", agents::kReplica);
+        fmt::format("metadata.annotations['{}']", containers::kReplica);
     make_array(s.container, "env").emplace_back(std::move(variable));
     s.objects.emplace_back(claim_manifest(claim, kClaimSize));
   }
-  s.annotations[agents::kReplica] = "1";
+  s.annotations[containers::kReplica] = "1";
   s.writes = true;
   std::string name = mount(s, at, kUnnamedVolumesPrefix + s.name,
                            {{"persistentVolumeClaim", json::object{{"claimName", claim}}}}, m);
   json::object& place = s.mounts.back().as_object();
   place.erase("subPath");
   place["subPathExpr"] =
-      fmt::format("{}/{}", agents::kReplicaFolder, folder_for_path(normal_path(m.target)));
+      fmt::format("{}/{}", containers::kReplicaFolder, folder_for_path(normal_path(m.target)));
   return name;
 }
 
@@ -148,7 +148,7 @@ void add_unnamed_volume(Service& s, const Node& at, const Mount& m) {
   std::string name = keeps_volume(s, at, normal_path(m.target))
                          ? mount_replica_folder(s, at, m)
                          : mount(s, at, "", {{"emptyDir", json::object()}}, m);
-  if (m.copy) s.annotate(agents::kFillFromImage, name);
+  if (m.copy) s.annotate(containers::kFillFromImage, name);
 }
 
 void set_disposable(Service& s, const Node& paths) {
@@ -172,7 +172,7 @@ std::set<std::pair<int64_t, std::string>> ports_of_image(const Service& s) {
 }
 
 void apply_image(Service& s) {
-  const auto& images = s.project.standing.images;
+  const auto& images = s.project.facts.images;
   if (auto image = images.find(s.name); image != images.end()) {
     if (image->second.name != text_in(s.container, "image"))
       s.container["imagePullPolicy"] = "IfNotPresent";

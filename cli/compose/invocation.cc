@@ -148,7 +148,7 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
                                     const std::vector<std::string>& services, Project* project) {
   const OptionValues& o = call.options;
   const Place place = place_of(*project, o);
-  if (Status s = read_standing(session, place, project); !s) return s.error();
+  if (Status s = read_cluster_facts(session, place, project); !s) return s.error();
   auto all = draft_of(*project);
   if (!all) return all;
   Translation draft = only(*std::move(all), services, !o.has("no-deps"));
@@ -156,7 +156,7 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
     if (Status s = check_origin(session, place, *project, false); !s) return s.error();
     if (Status s = check_paths(session, place, draft); !s) return s.error();
     if (Status s = check_classes(session, place, draft); !s) return s.error();
-    if (Status s = check_admission(session, place, draft, project->standing); !s) return s.error();
+    if (Status s = check_admission(session, place, draft, project->facts); !s) return s.error();
     PortSurroundings around{{}, {}, place.ns, place.project, o.flag("remove-orphans")};
     if (Status s = check_ports(session, draft, std::move(around)); !s) return s.error();
   }
@@ -168,14 +168,15 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
             !o.has("pull") && (o.given("guard") || !o.flag("wait"))};
   if (Status s = find_images_for(call, session, draft, pull, project); !s) return s.error();
   if (purpose == BuildOptions::Purpose::kUp) record_origin(session, place, *project, false);
-  all = project->standing.one_off.empty() ? translation_of(*project) : draft_of(*project);
+  all = project->facts.one_off.empty() ? translation_of(*project) : draft_of(*project);
   if (!all) return all;
   return only(*std::move(all), services, !o.has("no-deps"));
 }
 
 Status pull_images(const Invocation& call, Session& session,
                    const std::vector<std::string>& services, Project project) {
-  if (Status s = read_standing(session, place_of(project, call.options), &project); !s) return s;
+  if (Status s = read_cluster_facts(session, place_of(project, call.options), &project); !s)
+    return s;
   auto all = draft_of(project);
   if (!all) return all.error();
   return find_images_for(

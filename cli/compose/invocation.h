@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/apply/applying.h"
 #include "cli/compose/building.h"
 #include "cli/compose/owned.h"
-#include "cli/objects/applying.h"
 
 namespace kubus::cli::compose {
 

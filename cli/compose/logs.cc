@@ -9,7 +9,7 @@
 #include "cli/streams/pod_logs.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 
 namespace kubus::cli::compose {
 
@@ -17,7 +17,7 @@ Status print_logs(Session& session, const std::vector<Object>& pods, const LogOp
   size_t width = 0;
   std::vector<LogRequest> requests;
   for (const Object& pod : pods) {
-    if (pod.annotation(agents::kAttended)) continue;
+    if (pod.annotation(containers::kAttended)) continue;
     const boost::json::object fields = fields_in(pod);
     for (const auto& container : all_containers(fields.at("spec").as_object())) {
       wire::ConnectT connect;
@@ -33,9 +33,9 @@ Status print_logs(Session& session, const std::vector<Object>& pods, const LogOp
           {{std::string(pod.ns()), std::string(pod.name())}, connect, connect.container});
       // Docker's log goes on after a restart. A node keeps the run before the last one.
       const boost::json::value status = container_status(fields, connect.container);
-      if (options.follow || options.tail >= 0 || !pod.annotation(agents::kKeepContainerFiles) ||
+      if (options.follow || options.tail >= 0 || !pod.annotation(containers::kKeepContainerFiles) ||
           (value_at(status, "/state/running").is_null() &&
-           !pod.annotation(agents::stop_annotation(connect.container))) ||
+           !pod.annotation(containers::stop_annotation(connect.container))) ||
           kubus::number_in(status, "restartCount") == 0)
         continue;
       if (kubus::number_in(status, "restartCount") > 1)

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "cli/apply/applying.h"
 #include "cli/compose/mounts.h"
 #include "cli/compose/selecting.h"
-#include "cli/objects/applying.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"

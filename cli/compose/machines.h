@@ -5,7 +5,7 @@
 
 namespace kubus::cli::compose {
 
-// Return these two parts of a Standing.
+// Return these two parts of a ClusterFacts.
 bool is_elsewhere(Session& session);
 std::map<std::string, std::set<std::string>> former_folders(Session& session, const Place& place);
 

@@ -1,7 +1,7 @@
 // The Services that give a service its names.
 #include "cli/compose/service.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -36,7 +36,7 @@ std::string address_name(const Service& s) {
 
 json::object address_service(const Service& s) {
   json::object out = service_object(s, address_name(s));
-  annotate_object(out, agents::kAllPorts, "true");
+  annotate_object(out, containers::kAllPorts, "true");
   // The API gives no address to a Service without a port.
   Service::part(out, "spec").emplace("ports", json::array(1, json::object{{"port", kDiscardPort}}));
   return out;
@@ -46,7 +46,7 @@ json::object address_service(const Service& s) {
 json::object name_service(const Service& s, const std::string& name) {
   json::object out = service_object(s, name);
   Service::part(out, "spec")["clusterIP"] = "None";
-  if (has_fixed_address(s)) annotate_object(out, agents::kAddressFrom, address_name(s));
+  if (has_fixed_address(s)) annotate_object(out, containers::kAddressFrom, address_name(s));
   return out;
 }
 
@@ -68,7 +68,7 @@ void add_names(const Service& s, std::map<std::string, std::string>* owners, jso
     if (owner->first != alias || owner->second != s.name) more += (more.empty() ? "" : ",") + alias;
   }
   json::object own = name_service(s, s.name);
-  if (!more.empty()) annotate_object(own, agents::kDnsNames, more);
+  if (!more.empty()) annotate_object(own, containers::kDnsNames, more);
   out->emplace_back(std::move(own));
 }
 

@@ -8,7 +8,7 @@
 #include "cli/compose/values.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -179,7 +179,7 @@ void set_extra_hosts(Service& s, const Node& v) {
     std::erase_if(address, [](char c) { return c == '[' || c == ']'; });
     if (!s.check(at, "the host name " + name, validation::check_dns1123_subdomain(to_lower(name))))
       return;
-    if (address == "host-gateway") return s.annotate(agents::kNodeHostNames, name);
+    if (address == "host-gateway") return s.annotate(containers::kNodeHostNames, name);
     if (s.check(at, "the address " + address, validation::check_ip(address)))
       list.push_back({{"ip", address}, {"hostnames", json::array{json::value(to_lower(name))}}});
   };

@@ -70,7 +70,7 @@ bool is_internal(const Project& project, const Node& service) {
 std::optional<json::object> network_policy(const Service& s) {
   if (s.pod.contains("hostNetwork")) return std::nullopt;
   std::set<std::string> own = networks_of(s.node), peers;
-  const bool covers_runs = s.project.standing.format >= Format::kLikeDocker;
+  const bool covers_runs = s.project.facts.format >= Format::kLikeDocker;
   bool strangers = false;
   for (const Node* services : {&s.project.services(), &s.project.inactive}) {
     for (const auto& [name, other] : services->members) {

@@ -16,8 +16,8 @@
 #include "cli/objects/command_group.h"
 #include "cli/streams/attachment.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/history/releasing/readiness.h"
 
 namespace kubus::cli::compose {
@@ -83,9 +83,9 @@ json::object one_off_pod(const json::object& workload, const std::string& servic
   spec["restartPolicy"] = "Never";
   json::object& metadata = make_object(pod, "metadata");
   make_object(metadata, "labels")[kServiceLabel] = one_off_label(service);
-  make_object(metadata, "annotations")[agents::kAttended] = "true";
+  make_object(metadata, "annotations")[containers::kAttended] = "true";
   // The service's name must lead to the service, as in `run db psql -h db`.
-  make_object(metadata, "annotations").erase(agents::kOwnHostNames);
+  make_object(metadata, "annotations").erase(containers::kOwnHostNames);
   return pod;
 }
 
@@ -157,7 +157,7 @@ class OneOff {
 
   Status remove(Session& session) const {
     if (key_.name.empty()) return {};
-    auto sent = call_aside(
+    auto sent = call_without_undo(
         session, kit::delete_request(key_, is_running() ? std::optional<int64_t>() : 0, {}));
     return sent || sent.error().code == Code::kNotFound ? Status() : sent.error();
   }
@@ -177,7 +177,7 @@ class OneOff {
     auto request = kit::create_request(schema::builtin_kind("", "pods"), place_.ns, pod,
                                        {.field_manager = kFieldManager});
     if (!request) return request.error();
-    if (auto sent = call_aside(session_, *std::move(request)); !sent) return sent.error();
+    if (auto sent = call_without_undo(session_, *std::move(request)); !sent) return sent.error();
     key_ = key_in(place_, pod);
     Object last;
     (void)await_object(session_, key_, deadline, [&](const Object& now) {
@@ -213,7 +213,7 @@ class OneOff {
 Result<json::object> prepare_one_off(const Invocation& call, Session& session,
                                      std::optional<bus::Duration> timeout, Project* project) {
   const DivertedOutput diverted;
-  const std::string service = project->standing.one_off;
+  const std::string service = project->facts.one_off;
   auto translation = prepare_release(call, session, BuildOptions::Purpose::kUp, {service}, project);
   if (!translation) return translation.error();
   auto workload = start_dependencies(call, session, place_of(*project, call.options), *translation,
@@ -233,7 +233,7 @@ Status run_one_off(const Invocation& call, const Project& project) {
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
   Project changed = project;
-  changed.standing.one_off = service;
+  changed.facts.one_off = service;
   for (auto& [name, node] : changed.root.find("services")->members) {
     if (service_name(name) == service) override_service(call, project, &node);
   }
@@ -243,7 +243,7 @@ Status run_one_off(const Invocation& call, const Project& project) {
   if (!pod) return pod.error();
   const Place place = place_of(project, call.options);
   OneOff command(call, **session, place, service);
-  auto code = command.run(*pod, changed.standing.images[service], Deadline(**session, *timeout));
+  auto code = command.run(*pod, changed.facts.images[service], Deadline(**session, *timeout));
   if ((*session)->interrupted()) {
     call.exit_code = kInterrupted;
     auto fresh = open_session(call);  // the interrupted one sends nothing more

@@ -119,7 +119,7 @@ void record_origin(Session& session, const Place& place, const Project& project,
   manifest["metadata"] = {{"name", record_of_origin(place).name},
                           {"labels", boost::json::object{{kProjectLabel, place.project}}}};
   manifest["data"] = {{"repository", own.repository}, {"folder", own.folder}};
-  (void)call_aside(session, apply_request(place, manifest));
+  (void)call_without_undo(session, apply_request(place, manifest));
 }
 
 }  // namespace kubus::cli::compose

@@ -4,8 +4,8 @@
 #include <boost/json/serialize.hpp>
 
 #include "bus/kit/requests.h"
+#include "cli/apply/applying.h"
 #include "cli/compose/selecting.h"
-#include "cli/objects/applying.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "cli/apply/dependent_steps.h"
 #include "cli/compose/owned.h"
-#include "cli/objects/dependent_steps.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -122,7 +122,7 @@ bool may_run_here(const Workload& workload, const json::array& nodes) {
 // so it wouldn't notice.
 bool is_bound_here(const PublishedPort& port) {
   const auto wanted = ip::parse_address(port.address);
-  return std::ranges::any_of(agents::own_listeners(), [&](const agents::Listener& one) {
+  return std::ranges::any_of(sockets::own_listeners(), [&](const sockets::Listener& one) {
     return one.port == port.number && one.protocol == port.protocol &&
            (!wanted || one.address.number == 0 || one.address == *wanted);
   });

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/compose/cluster_facts.h"
 #include "cli/compose/report.h"
-#include "cli/compose/standing.h"
 #include "cli/compose/variables.h"
 
 namespace kubus::cli::compose {
@@ -30,7 +30,7 @@ struct Project {
   Report report;            // notes about variables
   // The services that run without kFormatAnnotation. Their Pods stay as earlier releases made them.
   std::set<std::string> earlier_services;
-  Standing standing;
+  ClusterFacts facts;
   bool is_named_after_folder = false;  // no option, variable or line of the files gives its name
 
   const Node& services() const { return *root.find("services"); }

@@ -13,7 +13,7 @@
 #include "cli/images/registry_client.h"
 #include "cli/objects/command_group.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/images/uses.h"
 
 namespace kubus::cli::compose {
@@ -54,7 +54,7 @@ std::string running_digest(const std::vector<Object>& pods, const std::string& c
                            const std::string& image) {
   for (const Object& pod : pods) {
     const json::value status = container_status(fields_in(pod), container);
-    if (!pod.annotation(agents::kAttended) && text_in(status, "image") == image)
+    if (!pod.annotation(containers::kAttended) && text_in(status, "image") == image)
       return digest_in(text_in(status, "imageID"));
   }
   return "";
@@ -94,7 +94,7 @@ class ImageFinder {
   bool only_pulls() const { return options_.purpose == PullOptions::Purpose::kPull; }
   bool needs_config(const WantedImage& wanted) const {
     return format_of(project_, wanted.service) >= Format::kLikeDocker ||
-           wanted.service == project_.standing.one_off;
+           wanted.service == project_.facts.one_off;
   }
 
   void read_record() {
@@ -111,7 +111,7 @@ class ImageFinder {
     json::object manifest{{"apiVersion", "v1"}, {"kind", "ConfigMap"}, {"data", record_}};
     manifest["metadata"] = {{"name", record_of_images(place_).name},
                             {"labels", json::object{{kProjectLabel, place_.project}}}};
-    auto sent = call_aside(session_, apply_request(place_, manifest));
+    auto sent = call_without_undo(session_, apply_request(place_, manifest));
     return sent ? Status() : sent.error();
   }
 
@@ -145,7 +145,7 @@ class ImageFinder {
     auto document = registry ? registry->config_of(*name) : registry.error();
     if (!document) return false;
     json::object& config = known->config.emplace_object();
-    for (const char* field : agents::kDescribedFields)
+    for (const char* field : containers::kDescribedFields)
       config[field] = value_in(value_in(*document, "config"), field);
     return true;
   }
@@ -208,7 +208,7 @@ class ImageFinder {
         continue;
       }
       const std::string why = fmt::format("can't pull {}: {}", image, answer.error().message);
-      project_.standing.has_unpulled_image |=
+      project_.facts.has_unpulled_image |=
           answer.error().code != Code::kUnavailable && question.pull_policy != "Always";
       // As in Docker, a mistyped tag doesn't stop a service that runs.
       auto would_stop = [&, &name = image](const WantedImage& wanted) {
@@ -239,7 +239,7 @@ class ImageFinder {
 
   void choose(const WantedImage& wanted) {
     const RecordedImage& known = known_[wanted.image];
-    ServiceImage& out = project_.standing.images[wanted.service];
+    ServiceImage& out = project_.facts.images[wanted.service];
     out.name = should_pin(wanted, known) ? with_digest(known) : wanted.image;
     out.architecture = string_in(value_in(pod_spec_of(wanted.workload->object), "nodeSelector"),
                                  "kubernetes.io/arch");

@@ -25,7 +25,7 @@ struct PullOptions {
 
 ObjectKey record_of_images(const Place& place);
 
-// Sets project->standing.images for the workloads of `draft`, which name their builds already.
+// Sets project->facts.images for the workloads of `draft`, which name their builds already.
 // Warns about an image that stays unknown. kUnavailable: a pull that was asked for has failed, or
 // that of a running service's new image.
 Status find_images(const Invocation& call, Session& session, const Place& place,

@@ -10,7 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/releasing/readiness.h"
@@ -105,7 +105,7 @@ std::string trouble_of(Session& session, const Object& pod, const std::string& s
 
 bool is_stopped(const Object& workload, const std::vector<Object>& pods) {
   auto is_asked = [&](const Object& pod) {
-    return pod.annotation(agents::stop_annotation(workload.name())) == "true";
+    return pod.annotation(containers::stop_annotation(workload.name())) == "true";
   };
   return value_at(fields_in(workload), "/spec/replicas") == 0 ||
          std::ranges::any_of(pods_among(pods, workload.name()), is_asked);
@@ -192,7 +192,7 @@ Status await_service(Session& session, const Place& place, const Workload& workl
 
 bool has_ended(Session& session, const Place& place, const Object& workload) {
   const bool is_job = workload.kind().builtin_resource() == "jobs";
-  if (is_job && inquiry::has_finished(workload.kind(), fields_in(workload))) return true;
+  if (is_job && undo::has_finished(workload.kind(), fields_in(workload))) return true;
   // A Job reports its end a second after its Pods.
   auto all = pods_of(session, place, {std::string(workload.name())});
   return all && !all->empty() && std::ranges::all_of(*all, [&](const Object& pod) {

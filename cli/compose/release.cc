@@ -8,11 +8,11 @@
 #include <map>
 
 #include "cli/compose/building.h"
+#include "cli/compose/config_copies.h"
 #include "cli/compose/machines.h"
 #include "cli/compose/mounts.h"
 #include "cli/compose/readiness.h"
 #include "cli/compose/selecting.h"
-#include "cli/compose/snapshots.h"
 #include "cli/compose/stopping.h"
 #include "cli/objects/resources.h"
 #include "schemas/lib/base/json_fields.h"
@@ -106,13 +106,13 @@ Status fit_to_claim(const Object& claim, json::object* manifest) {
 class ReleasePlanner {
  public:
   ReleasePlanner(Session& session, const Place& place, const Translation& translation,
-                 const ReleaseOptions& options, const Deadline& deadline, Snapshots snapshots)
+                 const ReleaseOptions& options, const Deadline& deadline, ConfigCopies copies)
       : session_(session),
         place_(place),
         translation_(translation),
         options_(options),
         deadline_(deadline),
-        snapshots_(std::move(snapshots)) {}
+        copies_(std::move(copies)) {}
 
   Result<std::vector<ReleaseStep>> run() {
     for (const json::value& object : translation_.shared)
@@ -227,7 +227,7 @@ class ReleasePlanner {
     return Object();
   }
 
-  // The Pods of a new project read only snapshots, so another project may have the original's name.
+  // The Pods of a new project read only copies, so another project may have the original's name.
   bool can_do_without(const ObjectKey& key) {
     auto there = session_.get(key);
     return translation_.format >= Format::kNewProject && there && there->label(kProjectLabel);
@@ -238,7 +238,7 @@ class ReleasePlanner {
     std::string_view kind = key.kind->builtin_name();
     const bool is_setting = kind == "ConfigMap" || kind == "Secret";
     if (is_setting) settings_[name_of_manifest(manifest)] = manifest;
-    if (is_setting && key.name.starts_with(kSentFilesPrefix)) return {};  // it has only snapshots
+    if (is_setting && key.name.starts_with(kSentFilesPrefix)) return {};  // it has only copies
     if (kind == "PersistentVolumeClaim" && translation_.format >= Format::kNewProject)
       set_format(translation_.format, &manifest);
     auto before = present(key);
@@ -308,7 +308,7 @@ class ReleasePlanner {
       if (settings_.contains({kind, name}) &&
           (format_in(*manifest) >= Format::kLikeDocker || name.starts_with(kSentFilesPrefix) ||
            (manifest->at("kind") == "Job" && !running.contains({kind, name})))) {
-        if (auto copy = snapshots_.use(settings_[{kind, name}], old, manifest))
+        if (auto copy = copies_.use(settings_[{kind, name}], old, manifest))
           out_.push_back(
               {.apply = apply_step(place_, *std::move(copy), {}), .outlasts_undo = true});
       } else if (versions_.contains(key)) {
@@ -389,7 +389,7 @@ class ReleasePlanner {
   const Translation& translation_;
   const ReleaseOptions& options_;
   const Deadline& deadline_;
-  Snapshots snapshots_;
+  ConfigCopies copies_;
   std::map<ObjectName, json::object> settings_;  // the ConfigMaps and Secrets, as in the files
   std::vector<ReleaseStep> held_;                // until the step of their workload
   std::set<ObjectKey> wanted_;                   // the shared objects
@@ -404,10 +404,9 @@ Result<std::vector<ReleaseStep>> release_steps(Session& session, const Place& pl
                                                const ReleaseOptions& options,
                                                const Deadline& deadline) {
   if (Status s = check_unclaimed(session, place, translation); !s) return s.error();
-  auto snapshots = Snapshots::read(session, place);
-  if (!snapshots) return snapshots.error();
-  return ReleasePlanner(session, place, translation, options, deadline, *std::move(snapshots))
-      .run();
+  auto copies = ConfigCopies::read(session, place);
+  if (!copies) return copies.error();
+  return ReleasePlanner(session, place, translation, options, deadline, *std::move(copies)).run();
 }
 
 std::vector<ApplyStep> trial_steps(const std::vector<ReleaseStep>& steps) {

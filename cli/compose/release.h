@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "agents/machine/session/waiting.h"
+#include "cli/apply/applying.h"
 #include "cli/compose/owned.h"
-#include "cli/objects/applying.h"
 
 namespace kubus::cli::compose {
 
@@ -22,7 +22,7 @@ struct ReleaseStep {
   const Workload* workload = nullptr;  // null: another object, or a deletion
   bool replaces = false;               // the present object must be deleted first
   const Workload* reader = nullptr;    // the object changes only when this workload does
-  bool outlasts_undo = false;          // a snapshot, or a claim that no line of the file names
+  bool outlasts_undo = false;  // a copy of settings, or a claim that no line of the file names
   bool renews_pods = false;
 };
 

@@ -14,7 +14,7 @@
 #include "cli/objects/resources.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cli::compose {
@@ -34,7 +34,7 @@ bool is_claim(const ObjectKey& key) {
 
 }  // namespace
 
-releasing::Step& Scripter::add_aside(const ObjectKey& key, wire::RequestT request) {
+releasing::Step& Scripter::add_without_undo(const ObjectKey& key, wire::RequestT request) {
   releasing::Step& step = script_.add_write(key, std::move(request));
   step.aside = true;
   return step;
@@ -57,19 +57,19 @@ void Scripter::report(const ReleaseStep& step, std::string_view verdict) {
 
 void Scripter::add_preparations(const ReleaseSteps& steps, const Carrying& carrying) {
   for (const auto& [pod, volumes] : carrying.pods) {
-    add_aside(pod,
-              annotate_request(pod, {{agents::kKeepContainerFiles, "true"},
-                                     {agents::kCarryVolumes, boost::json::serialize(volumes)}}));
+    add_without_undo(
+        pod, annotate_request(pod, {{containers::kKeepContainerFiles, "true"},
+                                    {containers::kCarryVolumes, boost::json::serialize(volumes)}}));
   }
   for (const ReleaseStep& step : steps) {
     const ObjectKey& key = step.apply.manifest.key;
     // Such a claim gets the only copy, so no undo may delete it.
     const bool gets_files = is_claim(key) && carrying.nodes.contains(key.name);
     if (!gets_files && !step.outlasts_undo) continue;
-    add_aside(key, request_with(operation_of(step.apply)));
+    add_without_undo(key, request_with(operation_of(step.apply)));
     if (gets_files) {
-      add_aside(key,
-                annotate_request(key, {{storage::kSelectedNode, carrying.nodes.at(key.name)}}));
+      add_without_undo(
+          key, annotate_request(key, {{storage::kSelectedNode, carrying.nodes.at(key.name)}}));
       script_.say(fmt::format("the running service's files move into the claim {}; an undo "
                               "wouldn't move them back",
                               key.name),
@@ -108,8 +108,8 @@ void Scripter::add_passing_of_layers(const Object& before, const Object& after) 
         Line::Type::kNote);
   }
   for (const Object& pod : pods_among(survey_.pods, before.name())) {
-    releasing::Step& step =
-        add_aside(pod.key(), annotate_request(pod.key(), {{agents::kCarryLayers, "true"}}));
+    releasing::Step& step = add_without_undo(
+        pod.key(), annotate_request(pod.key(), {{containers::kCarryLayers, "true"}}));
     step.may_be_gone = step.may_be_forbidden = true;
   }
 }
@@ -131,7 +131,7 @@ void Scripter::add_before_write(const ReleaseStep& step) {
   if (before) {
     add_passing_of_layers(before, survey_.trials.at(before.key()).object);
     auto pinning = request_to_pin_images(before, step.workload->object, pods);
-    if (pinning && !step.replaces) add_aside(before.key(), *std::move(pinning));
+    if (pinning && !step.replaces) add_without_undo(before.key(), *std::move(pinning));
     return;
   }
   // After an interrupted `down`, the Pods of a deleted workload may still write to its volumes.
@@ -152,7 +152,8 @@ void Scripter::add_start_of_containers(const ReleaseStep& step, const std::strin
        replicas_among(pods_among(survey_.pods, step.apply.before.name()), service)) {
     boost::json::object annotations = annotations_for(pod, service, change);
     if (annotations.empty()) continue;
-    add_aside(pod.key(), annotate_request(pod.key(), std::move(annotations))).may_be_gone = true;
+    add_without_undo(pod.key(), annotate_request(pod.key(), std::move(annotations))).may_be_gone =
+        true;
     asked.push_back(pod);
   }
   for (const Object& pod : asked) {

@@ -55,7 +55,7 @@ class Scripter {
   void add_before_write(const ReleaseStep& step);
   void add_after_write(const ReleaseStep& step);
   void add_start_of_containers(const ReleaseStep& step, const std::string& service, bool restarts);
-  releasing::Step& add_aside(const ObjectKey& key, wire::RequestT request);
+  releasing::Step& add_without_undo(const ObjectKey& key, wire::RequestT request);
   void report(const ReleaseStep& step, std::string_view verdict);
 
   const Place& place_;

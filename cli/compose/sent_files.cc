@@ -138,8 +138,8 @@ bool should_send_files(const Service& s, const Mount& m) {
   const std::string target = normal_path(m.target);
   const json::value running = volumes_by_path(s.running(), s.name)[target].volume;
   if (line_at(running, "/secret/secretName").starts_with(kSentFilesPrefix)) return true;
-  if (!s.project.standing.is_elsewhere || !value_in(running, "hostPath").is_null()) return false;
-  const auto& former = s.project.standing.former_folders;
+  if (!s.project.facts.is_elsewhere || !value_in(running, "hostPath").is_null()) return false;
+  const auto& former = s.project.facts.former_folders;
   auto folders = former.find(pod_service(s.project, s.name));
   return !s.running().empty() || folders == former.end() ||
          (!folders->second.empty() && !folders->second.contains(target));

@@ -52,7 +52,7 @@ struct Service {
   const boost::json::object& running() const { return running_workload(project, name); }
   // Whether `up` creates it now, and so should say how it differs from Docker.
   bool is_new() const {
-    return format() >= Format::kLikeDocker && running().empty() && project.standing.one_off.empty();
+    return format() >= Format::kLikeDocker && running().empty() && project.facts.one_off.empty();
   }
   // Returns what its image declares; nullptr: that is unknown, or its format ignores it.
   const boost::json::object* image_config() const;

@@ -5,7 +5,7 @@
 #include "cli/compose/service.h"
 #include "cli/compose/shape.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -65,14 +65,14 @@ std::string pod_service(const Project& project, const std::string& service) {
 
 const json::object& running_workload(const Project& project, const std::string& service) {
   static const json::object kNone;
-  auto found = project.standing.workloads.find(pod_service(project, service));
-  return found == project.standing.workloads.end() ? kNone : found->second;
+  auto found = project.facts.workloads.find(pod_service(project, service));
+  return found == project.facts.workloads.end() ? kNone : found->second;
 }
 
 Format format_of(const Project& project, const std::string& service) {
   if (project.earlier_services.contains(pod_service(project, service))) return Format::kPlain;
   const json::object& workload = running_workload(project, service);
-  return workload.empty() ? project.standing.format : format_in(workload);
+  return workload.empty() ? project.facts.format : format_in(workload);
 }
 
 void add_guests(Service& host) {
@@ -98,7 +98,7 @@ void add_guests(Service& host) {
     host.domains.insert(guest.domains.begin(), guest.domains.end());
     host.guests.push_back(std::move(guest));
   }
-  if (!host.guests.empty() && host.annotations.contains(agents::kUserName))
+  if (!host.guests.empty() && host.annotations.contains(containers::kUserName))
     host.report.error(host.node, "in services that share a network, `user` must be a number");
 }
 

@@ -6,17 +6,17 @@
 #include <cstdio>
 #include <utility>
 
+#include "cli/apply/pruning.h"
+#include "cli/compose/config_copies.h"
 #include "cli/compose/containers.h"
 #include "cli/compose/readiness.h"
 #include "cli/compose/scripting.h"
 #include "cli/compose/selecting.h"
-#include "cli/compose/snapshots.h"
 #include "cli/compose/summary.h"
 #include "cli/compose/trials.h"
-#include "cli/objects/baselines.h"
+#include "cli/guards/baselines.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
-#include "cli/objects/pruning.h"
 #include "cli/releases/snapshot_steps.h"
 #include "cli/releases/submitting.h"
 #include "cli/streams/pod_streams.h"
@@ -117,7 +117,7 @@ class Attempt {
     // A repeated migration is no release.
     auto releases = [](const ReleaseStep& step) { return step.renews_pods && !runs_once(step); };
     std::ranges::any_of(*steps, releases) ? begin_slow_command(session_)
-                                          : begin_aside_command(session_);
+                                          : begin_command_without_undo(session_);
   }
 
   Status write_script(const ReleaseSteps& all, const Survey& survey, const Carrying& carrying) {
@@ -287,8 +287,8 @@ Status release_in_turn(const Invocation& call, Session& session, const Place& pl
 Status start(const Invocation& call, Session& session, const Place& place,
              const Translation& translation, const StartOptions& options,
              const Deadline& deadline) {
-  // Now the running release still names the snapshots that an undo needs. A failure harms nothing.
-  if (auto snapshots = Snapshots::read(session, place)) (void)snapshots->collect_garbage();
+  // Now the running release still names the copies that an undo needs. A failure harms nothing.
+  if (auto copies = ConfigCopies::read(session, place)) (void)copies->collect_garbage();
   std::optional<Attempt> attempt;
   return release_in_turn(call, session, place, translation, options, deadline, &attempt);
 }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/compose/release.h"
-#include "cli/objects/guarding.h"
+#include "cli/guards/guarding.h"
 
 namespace kubus::cli::compose {
 

@@ -18,8 +18,8 @@
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/images/pushed.h"
 
@@ -194,14 +194,14 @@ class Stopper {
     auto all = pods_of(session_, place_, {});
     if (!all) return all.error();
     for (const Object& pod : *all) {
-      if (!pod.annotation(agents::kAttended) || has_owner(pod) || !was_applied(pod)) continue;
-      const bool is_left_over = pod.annotation(agents::kDescribeImages).has_value();
+      if (!pod.annotation(containers::kAttended) || has_owner(pod) || !was_applied(pod)) continue;
+      const bool is_left_over = pod.annotation(containers::kDescribeImages).has_value();
       if (!scope_.covers(service_label(pod)) && !(scope_.is_whole() && is_left_over)) {
         keep(pod, as_workload(fields_in(pod)));
         continue;
       }
       // An undo of `down` must not run their commands again.
-      auto sent = call_aside(session_, kit::delete_request(pod.key(), std::nullopt, {}));
+      auto sent = call_without_undo(session_, kit::delete_request(pod.key(), std::nullopt, {}));
       if (!sent && sent.error().code != Code::kNotFound) return sent.error();
       if (Status s = await_end(session_, pod, deadline_); !s) return s;
     }
@@ -214,7 +214,7 @@ class Stopper {
     for (const Object& object : *objects) {
       // The services that keep running may have resolved a fixed address.
       const bool is_of_deleted_service =
-          scope_.covers(service_label(object)) && !object.annotation(agents::kAllPorts);
+          scope_.covers(service_label(object)) && !object.annotation(containers::kAllPorts);
       if (!is_of_deleted_service && !ends_project()) continue;
       if (Status s = remove(session_, object); !s) return s;
     }

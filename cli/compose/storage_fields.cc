@@ -11,7 +11,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/standbys.h"
 
@@ -128,7 +128,7 @@ void add_named_volume(Service& s, const Node& v, Mount m) {
     m.copy &= !m.read_only;
   }
   name = mount(s, v, name, std::move(volume), m);
-  if (m.copy) s.annotate(agents::kFillFromImage, name);
+  if (m.copy) s.annotate(containers::kFillFromImage, name);
 }
 
 // ---- the fields ----
@@ -190,7 +190,7 @@ void set_devices(Service& s, const Node& v) {
     Mount m;
     m.target = parts[1].empty() ? parts[0] : parts[1];
     m.read_only = !parts[2].empty() && parts[2].find('w') == std::string::npos;
-    s.annotate(agents::kDeviceVolumes,
+    s.annotate(containers::kDeviceVolumes,
                mount(s, entry, "", node_path(normal_path(parts[0]), ""), m));
     add_path(s, entry, parts[0]);
     s.writes = true;
@@ -395,8 +395,8 @@ bool is_claim(const Node& definition) {
 }
 
 std::string claim_name(const Project& project, const Node& definition, const std::string& key) {
-  auto own = project.standing.claims.find(key);
-  return own == project.standing.claims.end() ? defined_name(definition, key) : own->second;
+  auto own = project.facts.claims.find(key);
+  return own == project.facts.claims.end() ? defined_name(definition, key) : own->second;
 }
 
 std::set<ObjectName> external_objects(const Project& project) {

@@ -23,16 +23,16 @@ Format format_for_new_services(const Place& place, std::vector<Object> objects) 
 // The first project gives its claim the volume's name, and each other one adds its own name.
 Status choose_claim(const std::string& key, const Node& definition,
                     const std::vector<Object>& claims, Project* project) {
-  Standing& standing = project->standing;
+  ClusterFacts& facts = project->facts;
   const std::string plain = object_name(key);
   const std::string own = plain + "." + project->name;
   auto mounts = [&](const std::string& name) {
-    return std::ranges::any_of(standing.workloads, [&](const auto& workload) {
+    return std::ranges::any_of(facts.workloads, [&](const auto& workload) {
       return sources_of(workload.second).contains({"PersistentVolumeClaim", name});
     });
   };
   if (mounts(own) || std::ranges::count(claims, own, &Object::name) > 0) {
-    standing.claims[key] = own;
+    facts.claims[key] = own;
     return {};
   }
   auto taken = std::ranges::find(claims, plain, &Object::name);
@@ -47,38 +47,38 @@ Status choose_claim(const std::string& key, const Node& definition,
     project->report.note(choice + "; until then both projects use the same files");
     return {};
   }
-  if (standing.format < Format::kNewProject) return Error(Code::kConflict, choice);
+  if (facts.format < Format::kNewProject) return Error(Code::kConflict, choice);
   project->report.note(definition,
                        fmt::format("the project {} has a volume {} too, so this one gets the claim "
                                    "{}; `external: true` would share the other",
                                    owner, key, own));
-  standing.claims[key] = own;
+  facts.claims[key] = own;
   return {};
 }
 
 }  // namespace
 
-Status read_standing(Session& session, const Place& place, Project* project) {
+Status read_cluster_facts(Session& session, const Place& place, Project* project) {
   auto objects = workloads_of(session, place);
   if (!objects && objects.error().code == Code::kForbidden)
     return Error(Code::kForbidden,
                  objects.error().message + "\n  name a namespace of yours with -n");
   if (!objects) return objects.error();
-  Standing& standing = project->standing;
+  ClusterFacts& facts = project->facts;
   for (const Object& workload : *objects) {
     if (!workload.annotation(kFormatAnnotation)) project->earlier_services.emplace(workload.name());
-    standing.workloads[std::string(workload.name())] = fields_in(workload);
+    facts.workloads[std::string(workload.name())] = fields_in(workload);
   }
   auto page =
       session.list_all(schema::builtin_kind("", "persistentvolumeclaims"), place.ns, "", "");
   if (!page && page.error().code != Code::kForbidden) return page.error();
   const std::vector<Object> claims = page ? page->items : std::vector<Object>();
   std::ranges::remove_copy_if(claims, std::back_inserter(*objects), &Object::terminating);
-  standing.format = format_for_new_services(place, *std::move(objects));
+  facts.format = format_for_new_services(place, *std::move(objects));
   const auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", place.ns});
-  standing.is_elsewhere =
+  facts.is_elsewhere =
       is_elsewhere(session) || (ns && confinement::binds(*ns, confinement::Rule::kMachine));
-  standing.former_folders = former_folders(session, place);
+  facts.former_folders = former_folders(session, place);
   const Node* volumes = project->root.find("volumes");
   if (volumes == nullptr) return {};
   for (const auto& [key, definition] : volumes->members) {

@@ -5,8 +5,8 @@
 
 namespace kubus::cli::compose {
 
-// Sets project->standing, without images. kConflict: it is unclear whether the project has used a
+// Sets project->facts, without images. kConflict: it is unclear whether the project has used a
 // volume of another project.
-Status read_standing(Session& session, const Place& place, Project* project);
+Status read_cluster_facts(Session& session, const Place& place, Project* project);
 
 }  // namespace kubus::cli::compose

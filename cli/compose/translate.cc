@@ -13,9 +13,9 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/docker_resolver.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/docker_resolver.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/test_requests/test_requests.h"
 
 namespace kubus::cli::compose {
@@ -186,10 +186,10 @@ void set_placement(Service& s, const Node& deploy) {
 
 void run_like_docker(Service& s) {
   constexpr const char* kPingGroups = "net.ipv4.ping_group_range";
-  s.annotations[agents::kKeepContainerFiles] = "true";
+  s.annotations[containers::kKeepContainerFiles] = "true";
   name_user_of_image(s);
   if (s.pod.contains("hostNetwork")) return;
-  s.annotations[agents::kDockerResolver] = "true";
+  s.annotations[containers::kDockerResolver] = "true";
   json::array& sysctls = make_array(make_object(s.pod, "securityContext"), "sysctls");
   if (std::ranges::none_of(sysctls, [&](const auto& one) { return one.at("name") == kPingGroups; }))
     sysctls.push_back({{"name", kPingGroups}, {"value", "0 2147483647"}});
@@ -201,7 +201,7 @@ json::object pod_template(Service& s) {
   set_containers(s);
   // A program can't listen at the fixed address.
   for (const std::string& alias : std::set(s.aliases.begin(), s.aliases.end())) {
-    if (has_fixed_address(s)) s.annotate(agents::kOwnHostNames, alias);
+    if (has_fixed_address(s)) s.annotate(containers::kOwnHostNames, alias);
   }
   json::object meta{{"labels", labels_of(s.project, s.name)}};
   if (!s.annotations.empty()) meta["annotations"] = s.annotations;
@@ -233,7 +233,7 @@ json::object job_spec(Service& s, const Restart& restart) {
 bool stops_first(const Service& s, bool several) {
   if (!s.published.empty() || s.pod.contains("hostNetwork")) return true;
   const Node* order = member(member(s.node.find("deploy"), "update_config"), "order");
-  if (s.annotations.contains(agents::kReplica)) {
+  if (s.annotations.contains(containers::kReplica)) {
     if (order != nullptr && order->text == "start-first")
       s.report.note(*order, "start-first has no effect: an unnamed volume never has two writers");
     return true;
@@ -262,7 +262,7 @@ json::object server_spec(Service& s, bool global) {
 }
 
 Replicas replicas_for(const Service& s, bool must_complete) {
-  if (is_scheduled(s.node) || s.project.standing.one_off == s.name) return Replicas::kOneOff;
+  if (is_scheduled(s.node) || s.project.facts.one_off == s.name) return Replicas::kOneOff;
   const Node* mode = member(s.node.find("deploy"), "mode");
   if (mode != nullptr && mode->text == "global") return Replicas::kUnnumbered;
   if (replicas_of(s) == nullptr || replicas_of(s)->text == "1") return Replicas::kNumbered;
@@ -290,7 +290,7 @@ json::object workload_of(Service& s, bool must_complete) {
       must_complete || (!serves && (restart.policy == "no" || restart.policy == "on-failure"));
   auto may_end = [](const Service& guest) { return restart_of(guest).policy != "always"; };
   if (!ends && (restart.policy != "always" || std::ranges::any_of(s.guests, may_end)))
-    s.annotations[agents::kKeepCompleted] = "true";
+    s.annotations[containers::kKeepCompleted] = "true";
   if (!ends && restart.policy != "always" && s.is_new())
     s.report.note(
         "unlike in Docker, services without `restart: always` also start again after a crash or a "
@@ -421,14 +421,14 @@ void translate_fields(Service& s) {
 }
 
 const json::object* Service::image_config() const {
-  auto image = project.standing.images.find(name);
-  if (format() < Format::kLikeDocker || image == project.standing.images.end()) return nullptr;
+  auto image = project.facts.images.find(name);
+  if (format() < Format::kLikeDocker || image == project.facts.images.end()) return nullptr;
   const std::optional<json::object>& config = image->second.config;
   return config ? &*config : nullptr;
 }
 
 void Service::add_alias(const Node& at, const std::string& alias) {
-  if (agents::is_host_name(alias)) return aliases.push_back(to_lower(alias));
+  if (containers::is_host_name(alias)) return aliases.push_back(to_lower(alias));
   report.error(
       at, "\"" + alias + "\" is no host name: use up to 63 letters, digits, - and _ between dots");
 }
@@ -446,7 +446,7 @@ bool Service::check(const Node& at, const std::string& what, const std::string& 
 
 Translation translate(const Project& project, Report* report) {
   Translation out;
-  out.format = project.standing.format;
+  out.format = project.facts.format;
   for (const std::string& note : project.report.notes()) report->note(note);
   if (check_file_shape(project.root, report))
     out.shared = storage_objects(project, report, &out.unclaimed);

@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "cli/apply/dependent_steps.h"
 #include "cli/compose/admission.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/service.h"
-#include "cli/objects/dependent_steps.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -87,7 +87,7 @@ void warn_of_undone_images(Session& session, const ReleaseSteps& steps) {
       return std::ranges::any_of(strings_of(event->changed()),
                                  [](const std::string& path) { return path.ends_with("].image"); });
     });
-    if (versions->end() - last < 2 || !inquiry::undone_by(*last)) continue;
+    if (versions->end() - last < 2 || !undo::undone_by(*last)) continue;
     const boost::json::value undone = inquiry::value_of(*std::next(last));
     if (!undone.is_object() || images_of_workload(undone.get_object()) != wanted) continue;
     std::vector<std::string> images;

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/command/machine.h"
-#include "cli/objects/cleaning.h"
+#include "cli/portable/cleaning.h"
 #include "schemas/lib/base/json_fields.h"
 
 namespace kubus::cli::moving {

@@ -3,10 +3,10 @@
 #include <fmt/ranges.h>
 
 #include "bus/old_changes.h"
+#include "cli/apply/applying.h"
 #include "cli/history/change_text.h"
 #include "cli/history/named_release.h"
 #include "cli/mcp/tools.h"
-#include "cli/objects/applying.h"
 #include "cli/objects/printer.h"
 #include "cli/plan/asking.h"
 #include "cli/plan/helm_upgrade.h"

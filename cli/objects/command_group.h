@@ -31,8 +31,8 @@ inline void begin_slow_command(Session& session) {
 }
 
 // Makes the following writes a command that `kubus undo last` skips.
-inline void begin_aside_command(Session& session) {
-  group_of_command(session) = kit::kAsideGroupPrefix + session.host().ports().random.uuid();
+inline void begin_command_without_undo(Session& session) {
+  group_of_command(session) = kit::kNoUndoGroupPrefix + session.host().ports().random.uuid();
 }
 
 // Returns a new id for a request of the command that this process runs.
@@ -47,8 +47,8 @@ inline Result<kit::Answer> call_in_command(Session& session, wire::RequestT requ
 }
 
 // Sends a write that an undo of that command leaves alone.
-inline Result<kit::Answer> call_aside(Session& session, wire::RequestT request) {
-  request.id = kit::id_in_group(kit::kAsideGroupPrefix + session.host().ports().random.uuid() +
+inline Result<kit::Answer> call_without_undo(Session& session, wire::RequestT request) {
+  request.id = kit::id_in_group(kit::kNoUndoGroupPrefix + session.host().ports().random.uuid() +
                                 origin_of_command());
   return session.call(std::move(request));
 }

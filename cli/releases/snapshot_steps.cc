@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
+#include "cli/apply/dependent_steps.h"
 #include "cli/objects/command_group.h"
-#include "cli/objects/dependent_steps.h"
 #include "cli/volumes/snapshotting.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/storage/snapshots.h"
@@ -73,7 +73,7 @@ Result<bool> add_snapshot_steps(Session& session, const Invocation& call,
   auto reason = snapshots::Reason::kRelease;
   bus::Duration held = duration + kHeldAfterRelease;
   // The shells in which somebody looks at the harm must not displace the release's snapshot.
-  if (group_of_command(session).starts_with(kit::kAsideGroupPrefix)) {
+  if (group_of_command(session).starts_with(kit::kNoUndoGroupPrefix)) {
     note = "before `compose run`";
     reason = snapshots::Reason::kHourly;
     held = duration;

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "cli/objects/applying.h"
+#include "cli/apply/applying.h"
 #include "cli/releases/script.h"
 
 namespace kubus::cli {

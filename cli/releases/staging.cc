@@ -46,7 +46,7 @@ Status stage(Session& session, const ObjectKey& release, const std::vector<Buffe
     const json::object object{
         {"metadata", json::object{{"name", name}}}, {"data", codec::base64(part)}, {"salt", salt}};
     auto request = kit::create_request(releasing::staged_kind(), release.ns, object, {});
-    const auto answer = request ? call_aside(session, *std::move(request)) : request.error();
+    const auto answer = request ? call_without_undo(session, *std::move(request)) : request.error();
     const auto created =
         answer ? inquiry::object_in(*answer, releasing::staged_kind(), answer->outcome().object())
                : answer.error();
@@ -73,7 +73,7 @@ Status create(Session& session, const ObjectKey& release, const Script& script,
       {.field_manager = "kubus", .return_object = false});
   if (!request) return request.error();
   // The store takes the group of the Release's requests from this id.
-  request->id = kit::id_in_group(kit::kAsideGroupPrefix + command);
+  request->id = kit::id_in_group(kit::kNoUndoGroupPrefix + command);
   const auto answer = session.call(*std::move(request));
   return answer ? Status() : answer.error();
 }
@@ -108,7 +108,7 @@ Result<Submission> submit(Session& session, const Script& script, const ReleaseO
   if (session.interrupted()) return Error(Code::kTimeout, "interrupted; nothing was changed");
   for (const json::value& part : staged) {
     const ObjectKey key{&releasing::staged_kind(), release.ns, string_in(part, "name")};
-    (void)call_aside(session, kit::delete_request(key, std::nullopt, {}));
+    (void)call_without_undo(session, kit::delete_request(key, std::nullopt, {}));
   }
   if (is_staged && why.code == Code::kConflict) return Submission{kNotItsTurn};
   return Submission{

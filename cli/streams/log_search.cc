@@ -40,17 +40,14 @@ bool print_found_lines(const Lines& lines, const SearchOutput& output) {
 
 }  // namespace
 
-void add_search_options(Options* options, const std::string& scope) {
-  auto help = [&](std::string text) {
-    if (!scope.empty()) text[0] = static_cast<char>(std::tolower(text[0]));
-    return scope + text;
-  };
-  options->flag("former", help("Merge the logs of present and former Pods by time; the next four "
-                               "options imply it"));
-  options->text("grep", "TEXT", help("Only lines with this text"));
-  options->text("regex", "EXPRESSION", help("Only lines that match it, in the syntax of RE2"));
-  options->flag("ignore-case", help("Let --grep and --regex match in any case"));
-  options->text("until", "POINT", help("Only lines up to this time or age"));
+void add_search_options(Options* options) {
+  options->flag(
+      "former",
+      "Merge the logs of present and former Pods by time; the next four options imply it");
+  options->text("grep", "TEXT", "Only lines with this text");
+  options->text("regex", "EXPRESSION", "Only lines that match it, in the syntax of RE2");
+  options->flag("ignore-case", "Let --grep and --regex match in any case");
+  options->text("until", "POINT", "Only lines up to this time or age");
 }
 
 bool asks_for_search(const OptionValues& options) {

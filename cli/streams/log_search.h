@@ -8,8 +8,8 @@
 
 namespace kubus::cli {
 
-// Adds --grep, --regex, --ignore-case, --until and --former. `scope` starts each line of help.
-void add_search_options(Options* options, const std::string& scope = "");
+// Adds --grep, --regex, --ignore-case, --until and --former.
+void add_search_options(Options* options);
 // Whether one of them is given.
 bool asks_for_search(const OptionValues& options);
 // Returns the query of the pattern's options, without a range.

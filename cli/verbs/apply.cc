@@ -3,14 +3,14 @@
 #include <cstdio>
 #include <set>
 
-#include "cli/objects/applying.h"
+#include "cli/apply/applying.h"
+#include "cli/apply/dependent_steps.h"
+#include "cli/apply/pruning.h"
+#include "cli/guards/guarding.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
-#include "cli/objects/dependent_steps.h"
-#include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
-#include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
 #include "cli/releases/snapshot_steps.h"
 #include "cli/releases/submitting.h"

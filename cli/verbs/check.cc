@@ -6,9 +6,9 @@
 
 #include "cli/check/checking.h"
 #include "cli/command/remote.h"
+#include "cli/guards/baselines.h"
+#include "cli/guards/guarding.h"
 #include "cli/history/arguments.h"
-#include "cli/objects/baselines.h"
-#include "cli/objects/guarding.h"
 #include "cli/output/pretty_json.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"

@@ -35,7 +35,14 @@
 #include "services/history/releases/origin.h"
 
 namespace kubus::cli::verb_compose {
+
+extern const Verb kVerb;
+
 namespace {
+
+// Scripts pass these to subcommands that have no use for them, as in `up -d`.
+constexpr std::string_view kIgnoredOptions =
+    "wait detach volumes like-up follow tail job-wait build builder remove-orphans timeout";
 
 void declare(Options* options) {
   options->list("filename,f", "FILE",
@@ -43,14 +50,14 @@ void declare(Options* options) {
   options->text("namespace,n", "NAME",
                 "Namespace of its objects (default: of the kubeconfig, else the project's name)");
   compose::add_project_options(options);
-  options->on_by_default("wait", "up: don't wait until all services are healthy");
-  options->flag("detach,d", "exec, run: run in the background, as the services of `up` always do");
-  options->flag("atomic", "up: make all changes in one transaction, or none");
+  options->on_by_default("wait", "Don't wait until all services are healthy");
+  options->flag("detach,d", "Run in the background");
+  options->flag("atomic", "Make all changes in one transaction, or none");
   add_guard_options(options);
-  options->flag("volumes,v", "down: delete the data too");
-  options->flag("like-up", "config: with Secrets for variables, fixed addresses and pushed builds");
-  options->flag("follow", "logs: print new lines until Ctrl-C; also -f SERVICE");
-  options->number("tail", "N", "logs: only the last N lines of each container; -1: all", -1)
+  options->flag("volumes,v", "Delete the data too");
+  options->flag("like-up", "With Secrets for variables, fixed addresses and pushed builds");
+  options->flag("follow", "Print new lines until Ctrl-C; also -f SERVICE");
+  options->number("tail", "N", "Only the last N lines of each container; -1: all", -1)
       .range(-1, INT64_MAX);
   compose::add_daily_options(options);
   add_timeout_option(options, "5m");
@@ -190,8 +197,8 @@ Status build(const Invocation& call, const compose::Project& given) {
   compose::Project project = given;
   const compose::Place place = place_of(project, call.options);
   auto session = open_session(call);
-  // A role may allow only pushes. The standing then only lacks the format of new images.
-  if (session) (void)read_standing(**session, place, &project);
+  // A role may allow only pushes. The facts then only lack the format of new images.
+  if (session) (void)read_cluster_facts(**session, place, &project);
   auto translation = named_part(call, project, false);
   if (!translation) return translation.error();
   if (!session) return session.error();
@@ -242,7 +249,7 @@ Status release(const Invocation& call, const compose::Project& project, bool may
   // A folder can have the project's name by chance, so its `up` keeps warning.
   if (!project.is_named_after_folder) record_origin(**session, place, project, true);
   // A Pod has got an image that couldn't be pulled before, so its volumes are known now.
-  if (may_repeat && active.standing.has_unpulled_image && options.wait && !options.atomic)
+  if (may_repeat && active.facts.has_unpulled_image && options.wait && !options.atomic)
     return release(call, project, false);
   Status printed =
       compose::print_addresses(**session, place, *translation,
@@ -277,7 +284,8 @@ Status down(const Invocation& call, const compose::Project& project) {
   const bool volumes = call.options.flag("volumes");
   if (Status s = check_origin(**session, place, project, volumes); !s) return s;
   compose::Project surveyed = project;
-  (void)read_standing(**session, place, &surveyed);  // a conflict that stops `up` mustn't stop this
+  (void)read_cluster_facts(**session, place,
+                           &surveyed);  // a conflict that stops `up` mustn't stop this
   const compose::DownScope scope =
       scope_of_down(surveyed, {services, volumes, call.options.flag("remove-orphans")});
   if (!volumes) {
@@ -407,25 +415,25 @@ Status change(const Invocation& call, const compose::Project& project) {
                          Deadline(**session, *timeout));
 }
 
-struct Subcommand {
+struct Runner {
   std::string_view name;
   Status (*run)(const Invocation&, const compose::Project&);
   size_t checked_words = 0;  // so many must be services, or it exits with 1 as Docker does
 };
 constexpr size_t kAllWords = SIZE_MAX;
-constexpr Subcommand kSubcommands[] = {{"up", up},
-                                       {"down", down},
-                                       {"ps", ps},
-                                       {"logs", logs},
-                                       {"config", config},
-                                       {"build", build},
-                                       {"pull", pull, kAllWords},
-                                       {"exec", compose::exec_in_service, 1},
-                                       {"run", run_command, 1},
-                                       {"cp", compose::copy_files},
-                                       {"stop", change<Change::kStop>, kAllWords},
-                                       {"start", change<Change::kStart>, kAllWords},
-                                       {"restart", change<Change::kRestart>, kAllWords}};
+constexpr Runner kRunners[] = {{"up", up},
+                               {"down", down},
+                               {"ps", ps},
+                               {"logs", logs},
+                               {"config", config},
+                               {"build", build},
+                               {"pull", pull, kAllWords},
+                               {"exec", compose::exec_in_service, 1},
+                               {"run", run_command, 1},
+                               {"cp", compose::copy_files},
+                               {"stop", change<Change::kStop>, kAllWords},
+                               {"start", change<Change::kStart>, kAllWords},
+                               {"restart", change<Change::kRestart>, kAllWords}};
 
 // Subcommands of Docker Compose that Kubus lacks. {0} is the namespace, {1} the service of the Pod,
 // {2} its workload, and {3} the named service.
@@ -471,9 +479,10 @@ Error missing(const Invocation& call, std::string_view instead) {
 
 Status run(const Invocation& call) {
   std::string word = call.words.empty() ? "" : call.words[0];
-  for (const Subcommand& sub : kSubcommands) {
+  for (const Runner& sub : kRunners) {
     if (sub.name != word) continue;
-    if (Status s = compose::check_options_of(word, call.options); !s) return s;
+    if (Status s = check_subcommand_options(kVerb, call.options, kIgnoredOptions); !s) return s;
+    if (Status s = compose::check_pull_option(call.options); !s) return s;
     auto project = project_of(call.options);
     if (!project) return project.error();
     Invocation named = call;
@@ -496,18 +505,17 @@ extern const Verb kVerb{
     .name = "compose",
     .group = VerbGroup::kObjects,
     .summary = "Run applications from Docker Compose files",
-    .usage = {"compose [-f FILE] up|down|ps|logs|config|build [SERVICE…] [options]",
-              "compose [-f FILE] pull|stop|start|restart [SERVICE…] [options]",
-              "compose [-f FILE] exec|run [options] SERVICE COMMAND…",
-              "compose [-f FILE] cp [options] SERVICE:PATH PATH",
-              "compose [-f FILE] cp [options] PATH SERVICE:PATH"},
+    .usage = {"compose up [SERVICE…] [options]", "compose down [SERVICE…] [options]",
+              "compose ps [SERVICE…]", "compose logs [SERVICE…] [options]",
+              "compose exec [options] SERVICE COMMAND…", "compose run [options] SERVICE [COMMAND…]",
+              "compose cp [options] SERVICE:PATH PATH", "compose cp [options] PATH SERVICE:PATH",
+              "compose build [SERVICE…] [options]", "compose pull [SERVICE…] [options]",
+              "compose stop [SERVICE…] [options]", "compose start [SERVICE…] [options]",
+              "compose restart [SERVICE…] [options]", "compose config [SERVICE…] [options]"},
     .details =
-        "Each service becomes a Deployment (or a Job, if it ends) with a DNS name, and each "
-        "volume a claim. `compose config --like-up` prints them. What can't be translated is "
-        "reported "
-        "with its line. `x-kubus-domain: HOST` in a service gives it an address with "
-        "HTTPS.\n\n`--atomic`, `--guard` and their exit codes are those of `kubus apply`. `kubus "
-        "plan -f compose.yaml` rehearses `up`, and `kubus undo last` reverts it.",
+        "Each service becomes a Deployment (or a Job, if it ends) with a DNS name, and each volume "
+        "a claim. What can't be translated is reported with its line. `x-kubus-domain: HOST` in a "
+        "service gives it an address with HTTPS.",
     .examples = {{"kubus compose up"},
                  {"kubus compose up --guard 2m", "revert it if Pods or requests fail"},
                  {"kubus compose up -f compose.yaml -f production.yaml --profile debug"},
@@ -521,6 +529,32 @@ extern const Verb kVerb{
                  {"kubus compose down --volumes"}},
     .declare = declare,
     .run = run,
+    .subcommands =
+        {{"up", "Build, create or update the services, and wait until they are healthy",
+          "guard canary confirm atomic wait timeout remove-orphans force-recreate no-deps pull "
+          "build no-build builder require-domain no-snapshot job-wait test-requests test-path",
+          "The cluster runs the release, so it continues if this command is "
+          "interrupted.\n\n`--atomic`, `--guard` and their exit codes are those of `kubus apply`. "
+          "`kubus plan -f compose.yaml` rehearses the command, and `kubus undo last` reverts it."},
+         {"down", "Delete the services, but not their data", "volumes remove-orphans timeout"},
+         {"ps", "List the Pods of the services", "all"},
+         {"logs", "Print or search the logs of the services",
+          "follow tail since former grep regex ignore-case until timestamps no-log-prefix "
+          "no-color"},
+         {"exec", "Run a command in a running service",
+          "detach env user workdir no-tty tty interactive index"},
+         {"run", "Run a command in a new Pod of a service",
+          "rm detach env user workdir no-tty tty interactive entrypoint name volume publish "
+          "service-ports no-deps pull build no-build builder no-snapshot timeout"},
+         {"cp", "Copy files to or from a running service", "archive follow-link index"},
+         {"build", "Build the images, and push them to the cluster", "pull builder timeout"},
+         {"pull", "Pull the latest images, for the next `up`",
+          "ignore-pull-failures quiet timeout"},
+         {"stop", "Stop the containers, and keep their Pods and files", "grace-period timeout"},
+         {"start", "Start stopped containers", "timeout"},
+         {"restart", "Restart the containers in their Pods", "grace-period no-deps timeout"},
+         {"config", "Print the Kubernetes manifests of the services", "like-up"}},
+    .shared_options = "filename namespace project-name profile env-file",
     .rewrite = compose::from_docker_arguments,
 };
 

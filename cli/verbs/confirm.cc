@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cli/command/session.h"
-#include "cli/objects/confirming.h"
+#include "cli/guards/confirming.h"
 #include "services/common/kinds/guards/guards.h"
 
 namespace kubus::cli::verb_confirm {

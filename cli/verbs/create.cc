@@ -1,8 +1,8 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
+#include "cli/apply/dependent_steps.h"
 #include "cli/objects/command_group.h"
-#include "cli/objects/dependent_steps.h"
 #include "cli/objects/manifests.h"
 #include "services/history/inquiry/object_reads.h"
 

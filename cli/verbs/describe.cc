@@ -2,10 +2,10 @@
 #include <cstdio>
 #include <iostream>
 
+#include "cli/guards/guarding.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/bare_names.h"
 #include "cli/objects/description.h"
-#include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/inquiry/object_reads.h"

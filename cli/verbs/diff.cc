@@ -4,10 +4,10 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "cli/apply/dependent_steps.h"
+#include "cli/apply/pruning.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/bare_names.h"
-#include "cli/objects/dependent_steps.h"
-#include "cli/objects/pruning.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/style.h"
 #include "schemas/lib/base/printable.h"

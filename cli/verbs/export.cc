@@ -4,7 +4,7 @@
 #include "cli/history/arguments.h"
 #include "cli/history/redaction.h"
 #include "cli/history/text_replay.h"
-#include "cli/objects/portable.h"
+#include "cli/portable/portable.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/lib/schema/registry.h"
 #include "schemas/lib/validation/validation.h"

@@ -9,7 +9,7 @@
 
 #include "bus/actors.h"
 #include "bus/kit/requests.h"
-#include "cli/objects/applying.h"
+#include "cli/apply/applying.h"
 #include "cli/objects/command_group.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
@@ -28,7 +28,7 @@ namespace json = boost::json;
 
 void declare(Options* options) {
   options->text("namespace,n", "NAME", "The namespace", "default");
-  options->text("for", "TIME", "on: watch each release for this time, up to 1h", "2m");
+  options->text("for", "TIME", "Watch each release for this time, up to 1h", "2m");
 }
 
 std::string application_of(const Invocation& call) {
@@ -68,7 +68,7 @@ Status turn_on(const Invocation& call, Session& session) {
   // `kubus undo last` still means the last release.
   wire::RequestT request;
   request.operations.push_back(operation_of(step));
-  if (const auto sent = call_aside(session, std::move(request)); !sent) return sent.error();
+  if (const auto sent = call_without_undo(session, std::move(request)); !sent) return sent.error();
   fmt::print("standingguard/{} watches {} for {}, and reverts it if it fails\n", key.name,
              scope_text(application_of(call), key.ns), duration_text(*time));
   return {};
@@ -76,7 +76,7 @@ Status turn_on(const Invocation& call, Session& session) {
 
 Status turn_off(const Invocation& call, Session& session) {
   const ObjectKey key = key_of(call);
-  const auto sent = call_aside(session, kit::delete_request(key, std::nullopt, {}));
+  const auto sent = call_without_undo(session, kit::delete_request(key, std::nullopt, {}));
   if (!sent && sent.error().code == Code::kNotFound) {
     return Error(
         Code::kNotFound,
@@ -118,8 +118,8 @@ Status allow(const Invocation& call, Session& session) {
   size_t allowed = 0;
   for (const Object& guard : *refusing) {
     if (!named.empty() && guard.name() != named) continue;
-    const auto sent =
-        call_aside(session, kit::merge_patch_request(guard.key(), json::serialize(patch), {}));
+    const auto sent = call_without_undo(
+        session, kit::merge_patch_request(guard.key(), json::serialize(patch), {}));
     if (!sent) return sent.error();
     fmt::print(
         "the values that guard/{} has reverted are allowed; if they fail again, they only cause an "
@@ -162,11 +162,11 @@ Status show(const Invocation& call, Session& session) {
 }
 
 Status run(const Invocation& call) {
-  using Subcommand = std::pair<std::string_view, Status (*)(const Invocation&, Session&)>;
-  constexpr std::array<Subcommand, 4> kSubcommands{
+  using Runner = std::pair<std::string_view, Status (*)(const Invocation&, Session&)>;
+  constexpr std::array<Runner, 4> kSubcommands{
       {{"on", turn_on}, {"off", turn_off}, {"allow", allow}, {"status", show}}};
   const auto* found =
-      std::ranges::find(kSubcommands, call.words.empty() ? "" : call.words[0], &Subcommand::first);
+      std::ranges::find(kSubcommands, call.words.empty() ? "" : call.words[0], &Runner::first);
   if (found == kSubcommands.end() || call.words.size() > (found->first == "status" ? 1 : 2))
     return Error(Code::kBadRequest,
                  "usage: kubus guard on|off [APPLICATION], allow [GUARD] or status");
@@ -185,8 +185,8 @@ extern const Verb kVerb{
     .name = "guard",
     .group = VerbGroup::kObjects,
     .summary = "Watch each release in a namespace, and revert it if it fails",
-    .usage = {"guard on|off [APPLICATION] [options]", "guard allow [GUARD] [options]",
-              "guard status [options]"},
+    .usage = {"guard on [APPLICATION] [options]", "guard off [APPLICATION] [options]",
+              "guard allow [GUARD] [options]", "guard status [options]"},
     .details =
         "A standing guard covers releases by kubectl, Helm, Flux, Argo CD and Kubus, with your "
         "present rights. It reverts only workloads, their configuration and their routes. After a "
@@ -197,6 +197,11 @@ extern const Verb kVerb{
                  {"kubus guard allow -n shop", "let the reverted values through"}},
     .declare = declare,
     .run = run,
+    .subcommands = {{"on", "Guard each release of a namespace, or of one application", "for"},
+                    {"off", "Stop guarding releases"},
+                    {"allow", "Let the values of a reverted release through"},
+                    {"status", "List the standing guards of a namespace"}},
+    .shared_options = "namespace",
 };
 
 }  // namespace kubus::cli::verb_guard

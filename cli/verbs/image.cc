@@ -13,8 +13,8 @@
 #include "cli/command/remote.h"
 #include "cli/command/session.h"
 #include "cli/images/image_archive.h"
+#include "cli/images/importing.h"
 #include "cli/objects/changes.h"
-#include "cli/objects/importing.h"
 #include "cli/objects/printer.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/images/v1/images_generated.h"
@@ -35,8 +35,8 @@ constexpr const char* kUsage = "usage: kubus image import FILE…, list, or remo
 
 void declare(Options* options) {
   options->text("namespace,n", "NAME", "Namespace of pushed images; with import: push to it");
-  options->flag("cli", "With import: this program, as the image kubus.local/cli:1");
-  options->flag("force", "With remove: also images that Pods use");
+  options->flag("cli", "Import this program, as the image kubus.local/cli:1");
+  options->flag("force", "Also remove images that Pods use");
   add_timeout_option(options, "30s");
 }
 
@@ -409,15 +409,18 @@ extern const Verb kVerb{
     .summary = "Import image files, for all nodes of the cluster",
     .usage = {"image import FILE… [-n NAMESPACE]", "image import --cli",
               "image list [-n NAMESPACE]", "image remove NAME… [--force]"},
-    .details =
-        "On a machine of the cluster, an imported image keeps its name, and all namespaces can use "
-        "it. From elsewhere or with -n, it is pushed to one namespace, whose Pods name it "
-        "cluster.kubus.local/NAMESPACE/NAME:TAG.",
     .examples = {{"kubus image import /opt/kubus/images/web.tar"},
                  {"kubus image import web.tar -n shop", "sends only the missing layers"},
                  {"kubus image remove kubus.local/web:1"}},
     .declare = declare,
     .run = run,
+    .subcommands = {{"import", "Import image files, or push them to a namespace", "cli timeout",
+                     "On a machine of the cluster, an imported image keeps its name, and all "
+                     "namespaces can use it. From elsewhere or with -n, it is pushed to one "
+                     "namespace, whose Pods name it cluster.kubus.local/NAMESPACE/NAME:TAG."},
+                    {"list", "List the imported and the pushed images"},
+                    {"remove", "Remove images", "force timeout"}},
+    .shared_options = "namespace",
 };
 
 }  // namespace kubus::cli::verb_image

@@ -4,7 +4,7 @@ namespace kubus::cli::verb_member {
 namespace {
 
 void declare(Options* options) {
-  options->flag("yes", "recover: confirm that the other members are lost for good");
+  options->flag("yes", "Confirm that the other members are lost for good");
 }
 
 }  // namespace
@@ -15,14 +15,17 @@ extern const Verb kVerb{
     .summary = "List or remove the machines of the control plane, or recover from their loss",
     .usage = {"member [list]", "member remove NAME", "member api-address ADDRESS|off",
               "member recover --yes"},
-    .details =
-        "A machine whose member is removed stops its components. `member recover` restores "
-        "changes after the majority is lost for good: this machine becomes the only member. "
-        "`member api-address` changes the shared address of the API; run it on each member.",
     .examples = {{"kubus member list"}, {"kubus member remove m3"}, {"kubus member recover --yes"}},
     .declare = declare,
     .run = on_machine<run_member>,
     .scope = VerbScope::kMachine,
+    .subcommands = {{"list", "List the machines of the control plane"},
+                    {"remove", "Remove a machine from the control plane", "",
+                     "The machine stops its components."},
+                    {"api-address", "Change the shared address of the API", "",
+                     "Run it on each member."},
+                    {"recover", "Accept changes again after the majority is lost for good", "yes",
+                     "This machine becomes the only member."}},
 };
 
 }  // namespace kubus::cli::verb_member

@@ -9,8 +9,8 @@
 #include "bus/kit/requests.h"
 #include "cli/command/verb.h"
 #include "cli/drain/draining.h"
-#include "cli/drain/failing_over.h"
 #include "cli/drain/moving.h"
+#include "cli/failover/failing_over.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
 #include "schemas/lib/base/json_fields.h"
@@ -104,13 +104,13 @@ Status remove(Session& session, const std::string& name, const Invocation& call)
 
 void declare(Options* options) {
   options->flag("lost", "Don't drain it: the machine no longer works");
-  options->flag("yes,y", "failover: don't ask");
+  options->flag("yes,y", "Don't ask");
   declare_drain_options(options);
   add_pause_option(options);
-  options->text("address", "ADDRESS", "invite: the machine's IPv4 address");
-  options->text("dir", "DIR", "invite: a new folder for the machine's files");
-  options->text("os", "linux|windows", "invite: the machine's operating system", "linux");
-  options->text("ttl", "DURATION", "invite: how long the machine can join", "24h");
+  options->text("address", "ADDRESS", "The machine's IPv4 address");
+  options->text("dir", "DIR", "A new folder for the machine's files");
+  options->text("os", "linux|windows", "The machine's operating system", "linux");
+  options->text("ttl", "DURATION", "How long the machine can join", "24h");
 }
 
 // `failover` and `switchover`, which work from anywhere.
@@ -162,19 +162,6 @@ extern const Verb kVerb{
     .usage = {"node remove NAME… [options]", "node switchover NAME [options]",
               "node failover NAME [--force] [--yes]",
               "node invite NAME --address ADDRESS --dir DIR [--os windows]"},
-    .details =
-        "`remove` drains the node, deletes it, and disconnects its machine from the cluster at "
-        "once. A machine of the control plane also loses its member. Run it on the control "
-        "plane.\n\n"
-        "`switchover` moves the claims of a working node to their standbys, and loses nothing. "
-        "Its other claims and Pods stay.\n\n"
-        "`failover` starts the applications of a dead node on the standbys of their claims, and "
-        "loses all writes since the last copies. It shows their age, asks, and waits up to 10 "
-        "minutes for the Pods. With --force it also switches if the node still answers, or the "
-        "Pods don't fit. If a working node has older files than some of its standbys, it switches "
-        "only those.\n\n"
-        "`invite` admits a machine with Kubernetes' own kubelet as a guest node, and writes the "
-        "files that it needs. Repeat it for a new token. Run it on the control plane.",
     .examples = {{"kubus node remove n2 --ignore-daemonsets"},
                  {"kubus node remove n2 --lost"},
                  {"kubus node switchover n2", "before a reboot"},
@@ -182,6 +169,23 @@ extern const Verb kVerb{
                  {"kubus node invite g1 --address 10.0.0.9 --dir g1"}},
     .declare = declare,
     .run = run,
+    .subcommands =
+        {{"remove", "Drain and delete a node, and disconnect its machine at once",
+          "lost ignore-daemonsets force delete-emptydir-data grace-period pod-selector timeout",
+          "A machine of the control plane also loses its member. Run it on the control plane."},
+         {"switchover", "Move the claims of a working node to their standbys, and lose nothing",
+          "force delete-emptydir-data grace-period max-pause timeout",
+          "The node's other claims and Pods stay."},
+         {"failover", "Start the applications of a dead node on the standbys of their claims",
+          "yes force timeout",
+          "All writes since the last copies are lost. It shows their age, asks, and waits up to 10 "
+          "minutes for the Pods. With --force it also switches if the node still answers, or the "
+          "Pods don't fit. If a working node has older files than some of its standbys, it "
+          "switches only those."},
+         {"invite", "Admit a machine with Kubernetes' own kubelet as a guest node",
+          "address dir os ttl",
+          "It writes the files that the machine needs. Repeat it for a new token. Run it on the "
+          "control plane."}},
 };
 
 }  // namespace kubus::cli::verb_node

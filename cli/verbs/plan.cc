@@ -5,11 +5,11 @@
 #include <cstdio>
 #include <set>
 
+#include "cli/apply/applying.h"
 #include "cli/compose/invocation.h"
 #include "cli/drain/moving.h"
-#include "cli/objects/applying.h"
+#include "cli/guards/guarding.h"
 #include "cli/objects/changes.h"
-#include "cli/objects/guarding.h"
 #include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/style.h"
@@ -36,12 +36,12 @@ void declare(Options* options) {
   options->flag("strict", "Also exit with 3 for a warning, such as the loss of a volume");
   options->text("cascade", "MODE", "Dependents of a deletion: background, foreground or orphan",
                 "background");
-  options->flag("each", "With lose: the loss of each node, one at a time");
-  options->flag("ignore-daemonsets", "With drain: leave the Pods of DaemonSets running");
-  options->flag("force", "With drain: also evict Pods without a controller");
-  options->flag("delete-emptydir-data", "With drain: also evict Pods with emptyDir volumes");
-  options->flag("volumes", "With drain: move the local claims, and show their sizes and the room");
-  options->text("pod-selector", "SELECTOR", "With drain: evict only Pods with these labels");
+  options->flag("each", "The loss of each node, one at a time");
+  options->flag("ignore-daemonsets", "Leave the Pods of DaemonSets running");
+  options->flag("force", "Also evict Pods without a controller");
+  options->flag("delete-emptydir-data", "Also evict Pods with emptyDir volumes");
+  options->flag("volumes", "Move the local claims, and show their sizes and the room");
+  options->text("pod-selector", "SELECTOR", "Evict only Pods with these labels");
   options->text("output,o", "FORMAT", "text, json or markdown", "text");
 }
 
@@ -169,7 +169,7 @@ Status add_deletions(Session& session, const Invocation& call,
 
 // As `kubus undo last`.
 Status find_last_change(Session& session, const Invocation& call, Question* question) {
-  auto revision = inquiry::last_change_by_person_in(
+  auto revision = undo::last_change_by_person_in(
       session, call.options.given("namespace") ? call.options.text("namespace") : "");
   if (!revision) return revision.error();
   question->revision = *revision;
@@ -305,6 +305,13 @@ extern const Verb kVerb{
     .declare = declare,
     .run = run,
     .reads_history = true,
+    .subcommands = {{"drain", "Show what draining a node would cause",
+                     "ignore-daemonsets force delete-emptydir-data volumes pod-selector"},
+                    {"lose", "Show what the failure of a machine would cause", "each"},
+                    {"delete", "Show what deleting objects would cause", "cascade",
+                     "-f, -k, -l and --all choose the objects, as for `kubus delete`."},
+                    {"undo", "Show what an undo would cause"}},
+    .shared_options = "file namespace output strict",
 };
 
 }  // namespace kubus::cli::verb_plan

@@ -7,12 +7,14 @@ extern const Verb kVerb{
     .group = VerbGroup::kNodes,
     .summary = "List or add address ranges for Pods",
     .usage = {"range list", "range add CIDR…"},
-    .details =
-        "Each node needs a /24, and with dual stack also a /64. Nodes that wait for a range get "
-        "one at once, and Pods keep running. A range can't be removed again.",
+    .details = "Each node needs a /24, and with dual stack also a /64.",
     .examples = {{"kubus range list"}, {"kubus range add 10.128.0.0/11", "for 8,192 more nodes"}},
     .run = on_machine<run_range>,
     .scope = VerbScope::kMachine,
+    .subcommands = {{"list", "List the ranges"},
+                    {"add", "Add ranges", "",
+                     "Nodes that wait for a range get one at once, and Pods keep running. A range "
+                     "can't be removed again."}},
 };
 
 }  // namespace kubus::cli::verb_range

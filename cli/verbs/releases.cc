@@ -117,8 +117,8 @@ Status cancel(const Invocation& call) {
   const std::string ns = searched_namespace(call), &word = call.words[1];
   const ObjectKey key{&releasing::kind(), ns.empty() ? "default" : ns,
                       word.substr(word.find('/') + 1)};
-  auto sent =
-      call_aside(**session, kit::merge_patch_request(key, R"({"spec":{"cancelled":true}})", {}));
+  auto sent = call_without_undo(
+      **session, kit::merge_patch_request(key, R"({"spec":{"cancelled":true}})", {}));
   if (!sent && sent.error().code == Code::kNotFound)
     sent.error().message += fmt::format("; `kubus get releases -n {}` shows the names", key.ns);
   if (!sent) return sent.error();
@@ -183,10 +183,7 @@ extern const Verb kVerb{
     .details =
         "A release is all that one command changed: `kubus apply`, `kubus compose up`, kubectl, "
         "Helm, or a sync by Flux or Argo CD. Its number is the revision of its first change. With "
-        "any of its revisions or its commit, shows its objects, Jobs and images.\n\n`cancel` ends "
-        "a "
-        "release that the cluster is running, before its next step. `kubus get releases` lists "
-        "their names.",
+        "any of its revisions or its commit, shows its objects, Jobs and images.",
     .examples = {{"kubus releases -n shop"},
                  {"kubus releases 3f2a9c1", "one release in detail"},
                  {"kubus releases --application shop --since -24h -o json"},
@@ -194,6 +191,9 @@ extern const Verb kVerb{
     .declare = declare,
     .run = run,
     .reads_history = true,
+    .subcommands = {{"cancel", "End a release that the cluster is running, before its next step",
+                     "", "`kubus get releases` lists their names."}},
+    .shared_options = "namespace",
 };
 
 }  // namespace kubus::cli::verb_releases

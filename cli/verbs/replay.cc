@@ -287,6 +287,7 @@ extern const Verb kVerb{
     .declare = declare,
     .run = run,
     .reads_history = true,
+    .subcommands = {{"control", "Pause, resume, step, move or speed up a named replay"}},
 };
 
 }  // namespace kubus::cli::verb_replay

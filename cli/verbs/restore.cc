@@ -1,5 +1,5 @@
 #include "cli/command/on_machine.h"
-#include "cli/objects/importing.h"
+#include "cli/images/importing.h"
 
 namespace kubus::cli::verb_restore {
 namespace {
@@ -21,7 +21,7 @@ void declare(Options* options) {
   options->text("namespace,n", "NAME", "With --claim: its namespace", "default");
   options->list("node", "OLD=NEW",
                 "Move the claims of the node OLD to the node NEW; NEW alone: of all other nodes");
-  options->text("keys", "FOLDER", "The keys that `kubus backup --save-keys` has saved");
+  options->text("keys", "FOLDER", "The keys that `kubus backup save-keys` has saved");
   options->flag("without-secrets",
                 "Restore although a key is lost; the Secrets that need it are empty");
   options->flag("partial", "With --claim: if some files can't be restored, take the others");

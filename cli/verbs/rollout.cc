@@ -24,10 +24,10 @@ namespace json = boost::json;
 
 void declare(Options* options) {
   add_namespace_options(options);
-  options->number("to-revision", "N", "undo: go back to this revision; 0: the previous one", 0)
+  options->number("to-revision", "N", "Go back to this revision; 0: the previous one", 0)
       .range(0, INT64_MAX);
-  options->number("revision", "N", "history: show this revision", 0).range(0, INT64_MAX);
-  options->on_by_default("watch,w", "status: don't wait until the rollout ends");
+  options->number("revision", "N", "Show this revision", 0).range(0, INT64_MAX);
+  options->on_by_default("watch,w", "Don't wait until the rollout ends");
   add_timeout_option(options, "0");
 }
 
@@ -207,13 +207,12 @@ Status undo(Session& session, const ObjectKey& key, const Invocation& call) {
       [&] { return undo_once(session, key, call.options.number("to-revision")); });
 }
 
-struct Subcommand {
+struct Runner {
   std::string_view name;
   Status (*run)(Session&, const ObjectKey&, const Invocation&);
 };
-constexpr Subcommand kSubcommands[] = {{"status", status}, {"history", history},
-                                       {"undo", undo},     {"pause", pause},
-                                       {"resume", resume}, {"restart", restart}};
+constexpr Runner kSubcommands[] = {{"status", status}, {"history", history}, {"undo", undo},
+                                   {"pause", pause},   {"resume", resume},   {"restart", restart}};
 
 bool has_rollouts(const schema::KindInfo& kind) {
   return kind.group == "apps" &&
@@ -228,7 +227,7 @@ Status run(const Invocation& call) {
                  "usage: kubus rollout status, history, undo, pause, resume or restart");
   std::string word = rest.words.front();
   rest.words.erase(rest.words.begin());
-  for (const Subcommand& sub : kSubcommands) {
+  for (const Runner& sub : kSubcommands) {
     if (sub.name != word) continue;
     auto selections = selections_or_namesakes(rest, Namesakes::kOne);
     if (!selections) return selections.error();
@@ -254,14 +253,22 @@ extern const Verb kVerb{
     .name = "rollout",
     .group = VerbGroup::kObjects,
     .summary = "Show, undo, pause or restart rollouts of Deployments and other workloads",
-    .usage = {"rollout status|history|undo|restart KIND/NAME [options]",
-              "rollout pause|resume deployment/NAME"},
+    .usage = {"rollout status KIND/NAME [options]", "rollout history KIND/NAME [options]",
+              "rollout undo KIND/NAME [options]", "rollout restart KIND/NAME [options]",
+              "rollout pause deployment/NAME", "rollout resume deployment/NAME"},
     .examples = {{"kubus rollout status deployment/web"},
                  {"kubus rollout restart statefulset/db"},
                  {"kubus rollout history deployment/web --revision 2"},
                  {"kubus rollout undo deployment/web"}},
     .declare = declare,
     .run = run,
+    .subcommands = {{"status", "Wait until a rollout has ended", "watch timeout"},
+                    {"history", "List the revisions of a workload", "revision"},
+                    {"undo", "Return to an earlier revision", "to-revision"},
+                    {"restart", "Replace all Pods of a workload"},
+                    {"pause", "Hold back the changes of a Deployment"},
+                    {"resume", "Let a paused Deployment continue"}},
+    .shared_options = "namespace all-namespaces",
 };
 
 }  // namespace kubus::cli::verb_rollout

@@ -4,8 +4,8 @@ namespace kubus::cli::verb_rotate {
 namespace {
 
 void declare(Options* options) {
-  options->flag("yes", "drop-old: drop it; without this, only list what would break");
-  options->flag("now", "drop-old: don't wait a minute for Pods to read their new tokens");
+  options->flag("yes", "Drop it; without this, only list what would break");
+  options->flag("now", "Don't wait a minute for Pods to read their new tokens");
   add_timeout_option(options, "1m");
 }
 
@@ -28,6 +28,8 @@ extern const Verb kVerb{
                  {"kubus rotate service-account-key"}},
     .declare = declare,
     .run = on_machine<run_rotate>,
+    .subcommands = {{"drop-old", "Stop accepting the old CA or key", "yes now"}},
+    .shared_options = "timeout",
 };
 
 }  // namespace kubus::cli::verb_rotate

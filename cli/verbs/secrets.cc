@@ -4,7 +4,7 @@ namespace kubus::cli::verb_secrets {
 namespace {
 
 void declare(Options* options) {
-  options->flag("drop-old", "rotate: also delete the old keys once every Secret is re-encrypted");
+  options->flag("drop-old", "Also delete the old keys once every Secret is re-encrypted");
 }
 
 }  // namespace
@@ -17,6 +17,9 @@ extern const Verb kVerb{
     .examples = {{"kubus secrets rotate"}, {"kubus secrets drop-old"}},
     .declare = declare,
     .run = on_machine<run_secrets>,
+    .subcommands = {{"keys", "List the keys"},
+                    {"rotate", "Create a key, and re-encrypt every Secret with it", "drop-old"},
+                    {"drop-old", "Delete the old keys"}},
 };
 
 }  // namespace kubus::cli::verb_secrets

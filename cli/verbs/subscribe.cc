@@ -8,11 +8,11 @@
 
 #include "agents/machine/session/waiting.h"
 #include "bus/kit/requests.h"
-#include "cli/objects/applying.h"
+#include "cli/apply/applying.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
-#include "cli/objects/subscription_target.h"
+#include "cli/subscriptions/subscription_target.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"

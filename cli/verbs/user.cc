@@ -249,14 +249,6 @@ extern const Verb kVerb{
               "user create NAME --group GROUP [--expires TIME] [--kubeconfig FILE]",
               "user create NAME --may RIGHT… [--out FILE] [--local]",
               "user grant NAME --role ROLE -n NAMESPACE|-A", "user list", "user delete NAME…"},
-    .details =
-        "With `--role` or `--group`, the user is a person with a token for `kubus` and `kubectl`. "
-        "With "
-        "`--may`, it is a program on the bus, whose credentials work from any machine, with TLS: "
-        "the first such user opens the port for other machines. `grant` gives a person further "
-        "roles, and the token stays. `delete` ends a user's access at once, with "
-        "its open "
-        "connections, and removes a person from all role bindings.",
     .examples =
         {{"kubus user create ann --role edit -n shop --kubeconfig ann.yaml"},
          {"kubus user create ci --role edit -n blog --create-namespace --kubeconfig ci.yaml"},
@@ -272,6 +264,17 @@ extern const Verb kVerb{
     .declare = declare,
     .run = run,
     .scope = VerbScope::kAnywhere,
+    .subcommands =
+        {{"create", "Create a person with a token, or a program on the bus",
+          "role namespace create-namespace all-namespaces group expires kubeconfig may out local",
+          "With `--role` or `--group`, the user is a person with a token for `kubus` and "
+          "`kubectl`. With `--may`, it is a program on the bus, whose credentials work from any "
+          "machine, with TLS: the first such user opens the port for other machines."},
+         {"grant", "Give a person further roles; the token stays",
+          "role namespace create-namespace all-namespaces"},
+         {"list", "List the users"},
+         {"delete", "End the access of users at once, with their open connections", "",
+          "A person is also removed from all role bindings."}},
 };
 
 }  // namespace kubus::cli::verb_user

@@ -5,9 +5,11 @@
 
 #include "cli/command/session.h"
 #include "cli/volumes/commands.h"
-#include "schemas/lib/base/strings.h"
 
 namespace kubus::cli::verb_volume {
+
+extern const Verb kVerb;
+
 namespace {
 
 std::vector<VolumeTopic> topics() {
@@ -19,25 +21,29 @@ std::vector<VolumeTopic> topics() {
   };
 }
 
-// Returns the commands, details and examples of all topics.
+// Returns the commands and examples of all topics.
 VolumeTopic joined() {
   VolumeTopic out;
   for (const VolumeTopic& topic : topics()) {
     std::ranges::copy(topic.commands, std::back_inserter(out.commands));
     std::ranges::copy(topic.examples, std::back_inserter(out.examples));
-    if (!out.details.empty()) out.details += "\n\n";
-    out.details += topic.details;
   }
   return out;
 }
 
 std::string form_of(const VolumeCommand& command) {
-  return fmt::format("volume {} {} [options]", command.name, command.arguments);
+  return fmt::format("volume {} {} [options]", command.help.name, command.arguments);
 }
 
 std::vector<std::string> forms() {
   std::vector<std::string> out;
   std::ranges::transform(joined().commands, std::back_inserter(out), form_of);
+  return out;
+}
+
+std::vector<Subcommand> subcommands() {
+  std::vector<Subcommand> out;
+  std::ranges::transform(joined().commands, std::back_inserter(out), &VolumeCommand::help);
   return out;
 }
 
@@ -52,25 +58,14 @@ void declare(Options* options) {
   add_timeout_option(options, "0");
 }
 
-// An ignored option, such as --dry-run, could do harm.
-Status check_options(const VolumeCommand& command, const OptionValues& options) {
-  const auto own = split(command.options, ' ');
-  for (const VolumeCommand& other : joined().commands) {
-    for (const std::string& name : split(other.options, ' ')) {
-      if (name.empty() || !options.given(name) || std::ranges::count(own, name) > 0) continue;
-      return Error(Code::kBadRequest, fmt::format("`volume {}` has no --{}", command.name, name));
-    }
-  }
-  return {};
-}
-
 Status run(const Invocation& call) {
   for (const VolumeCommand& command : joined().commands) {
-    if (call.words.empty() || call.words[0] != command.name) continue;
+    if (call.words.empty() || call.words[0] != command.help.name) continue;
     const size_t words = call.words.size() - 1;
     if (words < command.min_words || words > command.max_words)
       return Error(Code::kBadRequest, "usage: kubus " + form_of(command));
-    if (Status s = check_options(command, call.options); !s) return s;
+    // An ignored option, such as --dry-run, could do harm.
+    if (Status s = check_subcommand_options(kVerb, call.options); !s) return s;
     std::string claim = words > 0 ? call.words[1] : "";
     if (claim.starts_with("pvc/") || claim.starts_with("persistentvolumeclaim/"))
       claim.erase(0, claim.find('/') + 1);
@@ -86,10 +81,11 @@ extern const Verb kVerb{
     .group = VerbGroup::kNodes,
     .summary = "Snapshot, revert, clone, back up, restore or move the files of a local claim",
     .usage = forms(),
-    .details = joined().details,
     .examples = joined().examples,
     .declare = declare,
     .run = run,
+    .subcommands = subcommands(),
+    .shared_options = "namespace timeout",
 };
 
 }  // namespace kubus::cli::verb_volume

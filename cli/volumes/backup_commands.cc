@@ -269,30 +269,46 @@ Status run(const Invocation& call, const std::string& claim) {
 }
 
 void declare(Options* options) {
-  options->text("backup", "NAME", "With files, fetch or restore: the backup (default: the newest)");
-  options->text("from", "[NAMESPACE/]CLAIM", "With restore: take a backup of this other claim");
-  options->flag("replace", "With restore: the claim may have files; they are set aside");
-  options->flag("recursive,R", "With files: also list the subdirectories");
+  options->text("backup", "NAME", "The backup (default: the newest)");
+  options->text("from", "[NAMESPACE/]CLAIM", "Take a backup of this other claim");
+  options->flag("replace", "The claim may have files; they are set aside");
+  options->flag("recursive,R", "Also list the subdirectories");
 }
 
 VolumeTopic topic() {
-  return {
-      .commands = {{"backup", "[CLAIM]", "", 0, 1, run<&Command::save>},
-                   {"backups", "[CLAIM]", "", 0, 1, run<&Command::list>},
-                   {"files", "CLAIM [PATH]", "backup recursive", 1, 2, run<&Command::files>},
-                   {"fetch", "CLAIM PATH [--to FILE|-]", "backup to", 2, 2, run<&Command::fetch>},
-                   {"restore", "CLAIM [--backup NAME] [--from CLAIM] [--replace]",
-                    "backup from replace", 1, 1, run<&Command::restore>}},
-      .details =
-          "`backup` saves a claim, or all claims of the namespace, at the destination that root "
-          "has defined. `backups` also lists the scheduled ones. `files` lists a directory of a "
-          "backup, and `fetch` copies one of its files to this computer. `restore` puts all its "
-          "files into a claim that no Pod uses.",
-      .examples = {{"kubus volume backup data -n shop"},
-                   {"kubus volume fetch data uploads/logo.png -n shop"},
-                   {"kubus volume restore data --replace -n shop"},
-                   {"kubus volume restore data --from shop/data -n staging"}},
-      .declare = declare};
+  return {.commands =
+              {{{"backup",
+                 "Save a claim, or all of a namespace, at the destination that root has defined"},
+                "[CLAIM]",
+                0,
+                1,
+                run<&Command::save>},
+               {{"backups", "List the backups of claims, also the scheduled ones"},
+                "[CLAIM]",
+                0,
+                1,
+                run<&Command::list>},
+               {{"files", "List a directory of a backup", "backup recursive"},
+                "CLAIM [PATH]",
+                1,
+                2,
+                run<&Command::files>},
+               {{"fetch", "Copy one file of a backup to this computer", "backup to"},
+                "CLAIM PATH [--to FILE|-]",
+                2,
+                2,
+                run<&Command::fetch>},
+               {{"restore", "Put all files of a backup into a claim that no Pod uses",
+                 "backup from replace"},
+                "CLAIM [--backup NAME] [--from CLAIM] [--replace]",
+                1,
+                1,
+                run<&Command::restore>}},
+          .examples = {{"kubus volume backup data -n shop"},
+                       {"kubus volume fetch data uploads/logo.png -n shop"},
+                       {"kubus volume restore data --replace -n shop"},
+                       {"kubus volume restore data --from shop/data -n staging"}},
+          .declare = declare};
 }
 
 }  // namespace

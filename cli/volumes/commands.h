@@ -9,10 +9,8 @@
 namespace kubus::cli {
 
 struct VolumeCommand {
-  std::string name;       // "move"
-  std::string arguments;  // "CLAIM --to NODE"
-  // The options that it reads, separated by spaces. It refuses those that only others name.
-  std::string options = {};
+  Subcommand help;                      // it refuses the options that only other commands name
+  std::string arguments;                // "CLAIM --to NODE"
   size_t min_words = 1, max_words = 1;  // after its name
   // `claim` is call.words[1] without "pvc/", or empty.
   Status (*run)(const Invocation& call, const std::string& claim) = nullptr;
@@ -20,7 +18,6 @@ struct VolumeCommand {
 
 struct VolumeTopic {
   std::vector<VolumeCommand> commands;
-  std::string details;  // a paragraph of the help
   std::vector<Example> examples;
   // The verb itself declares --namespace, --timeout, --to and --no-wait.
   void (*declare)(Options* options) = nullptr;

@@ -40,11 +40,15 @@ Status run_pool(const Invocation& call, const std::string& node) {
 }  // namespace
 
 VolumeTopic pool_topic() {
-  return {.commands = {{"pool", "NODE", "", 1, 1, run_pool}},
-          .details =
-              "`pool` lists all that a node's pool contains. Copies share their unchanged data, so "
-              "deleting one frees only its UNSHARED part.",
-          .examples = {{"kubus volume pool n1"}}};
+  return {
+      .commands =
+          {{{"pool", "List all that a node's pool contains", "",
+             "Copies share their unchanged data, so deleting one frees only its UNSHARED part."},
+            "NODE",
+            1,
+            1,
+            run_pool}},
+      .examples = {{"kubus volume pool n1"}}};
 }
 
 }  // namespace kubus::cli

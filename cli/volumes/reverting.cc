@@ -80,8 +80,8 @@ Result<std::vector<Object>> snapshots_before(Session& session, const Events& com
       if (snapshots::Snapshot(one).phase != snapshots::Phase::kReady) continue;
       if (names.erase(std::string(one.name())) > 0) {
         out.push_back(one);
-      } else if (inquiry::precedes_request(one, id)) {
-        out.push_back(inquiry::before_first_try(one, *all));
+      } else if (undo::precedes_request(one, id)) {
+        out.push_back(undo::before_first_try(one, *all));
         if (out.back().name() == one.name()) continue;
         notes->push_back(fmt::format(
             "An earlier try of this release has failed, so pvc/{0} returns to before that. `kubus "
@@ -199,7 +199,7 @@ Status check_no_later_run(Session& session, const Object& snapshot, uint64_t rev
   const std::string claim = snapshots::Snapshot(snapshot).claim;
   for (auto one = all->rbegin(); one != all->rend() && one->name() != snapshot.name(); ++one) {
     const std::string_view mark = one->annotation(snapshots::kBeforeCommand).value_or("");
-    if (!mark.starts_with(kit::kAsideGroupPrefix) ||
+    if (!mark.starts_with(kit::kNoUndoGroupPrefix) ||
         !find_claim(snapshots::Snapshot(*one).volumes, claim))
       continue;
     return Error(

@@ -199,26 +199,41 @@ Status run_clone(const SnapshotCommand& c) {
 }
 
 void declare_snapshot_options(Options* options) {
-  options->text("note", "TEXT", "snapshot: a note for people");
-  options->text("at", "POINT", "clone: the snapshot or time (default: now)");
-  options->flag("dry-run", "revert: only show what would return");
+  options->text("note", "TEXT", "A note for people");
+  options->text("at", "POINT", "The snapshot or time (default: now)");
+  options->flag("dry-run", "Only show what would return");
 }
 
 }  // namespace
 
 VolumeTopic snapshot_topic() {
   return {
-      .commands = {{"snapshot", "CLAIM", "note", 1, 1, with_snapshots<run_snapshot>},
-                   {"snapshots", "[CLAIM]", "", 0, 1, with_snapshots<run_snapshots>},
-                   {"revert", "CLAIM --to SNAPSHOT|TIME", "to dry-run no-wait", 1, 1,
+      .commands = {{{"snapshot", "Take a snapshot of a claim", "note",
+                     "A claim of the class `snapshots` has snapshots."},
+                    "CLAIM",
+                    1,
+                    1,
+                    with_snapshots<run_snapshot>},
+                   {{"snapshots", "List the snapshots of claims"},
+                    "[CLAIM]",
+                    0,
+                    1,
+                    with_snapshots<run_snapshots>},
+                   {{"revert", "Return the files of a claim to a snapshot", "to dry-run no-wait",
+                     "A time, such as 14:01:55 or -2h, means the last snapshot up to then. The "
+                     "Pods of all claims in the snapshot are replaced. Their present files are set "
+                     "aside, so `kubus undo last --with-data` takes the revert back. It continues "
+                     "without this command; without --to, the command follows it again."},
+                    "CLAIM --to SNAPSHOT|TIME",
+                    1,
+                    1,
                     with_snapshots<run_revert>},
-                   {"clone", "CLAIM NEW [--at SNAPSHOT|TIME]", "at", 2, 2,
+                   {{"clone", "Create a claim with the files of another one, or of its snapshot",
+                     "at", "A time, such as 14:01:55 or -2h, means the last snapshot up to then."},
+                    "CLAIM NEW [--at SNAPSHOT|TIME]",
+                    2,
+                    2,
                     with_snapshots<run_clone>}},
-      .details =
-          "A claim of the class `snapshots` has snapshots. A time, such as 14:01:55 or -2h, means "
-          "the last snapshot up to then. `revert` replaces the Pods of all claims in the snapshot, "
-          "and sets their present files aside, so `kubus undo last --with-data` takes it back. It "
-          "continues without this command; without --to, the command follows it again.",
       .examples = {{"kubus volume snapshot data --note 'before the import'"},
                    {"kubus volume revert data --to -2h --dry-run"},
                    {"kubus volume clone data yesterday --at -24h"}},

@@ -23,7 +23,7 @@ Result<Object> take_snapshot(Session& session, const std::string& ns,
     options.field_manager = snapshots::kReleaseManager;
   auto request = kit::create_request(snapshots::kind(), ns, manifest, options);
   if (!request) return request.error();
-  const auto answer = call_aside(session, *std::move(request));
+  const auto answer = call_without_undo(session, *std::move(request));
   if (!answer) return answer.error();
   const auto created = inquiry::object_in(*answer, snapshots::kind(), answer->outcome().object());
   if (!created) return created.error();
@@ -34,7 +34,7 @@ Result<Object> take_snapshot(Session& session, const std::string& ns,
   });
   const snapshots::Snapshot result(last);
   if (result.phase == snapshots::Phase::kReady) return last;
-  (void)call_aside(session, kit::delete_request(last.key(), std::nullopt, {}));
+  (void)call_without_undo(session, kit::delete_request(last.key(), std::nullopt, {}));
   if (result.phase == snapshots::Phase::kFailed)
     return Error(Code::kInvalid, printable(result.message));
   return Error(Code::kTimeout, "node " + result.node + " hasn't taken the snapshot in time");

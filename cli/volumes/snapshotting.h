@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "agents/machine/session/waiting.h"
-#include "cli/objects/applying.h"
+#include "cli/apply/applying.h"
 
 namespace kubus::cli {
 

@@ -8,7 +8,7 @@
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/token/person.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/net/bytestream/tickets.h"
 #include "services/common/net/reach/client.h"
 #include "services/common/net/remote/frames.h"
@@ -191,7 +191,7 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
   logins_.note(r.peer);
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
-  if (r.path == agents::kClientAddressPath)
+  if (r.path == pod_network::kClientAddressPath)
     return answer_json(*exchange, 200,
                        boost::json::serialize(boost::json::object{{"address", r.address}}));
   if (r.path == "/metrics" || r.path == kProvidersPath)

@@ -28,12 +28,12 @@ kubus backup --save-keys "$keys" >/dev/null
 lacks "keys aren't saved" backup
 expect "can be restored" kubus backup --verify "$to" --keys "$keys"
 cp -r "$keys" "$work/old-keys"
-expect "--save-keys" kubus secrets rotate --drop-old
+expect "backup save-keys" kubus secrets rotate --drop-old
 expect "keys aren't saved" backup
 refuse "can't be restored" kubus backup --verify "$to" --keys "$keys"
 kubus backup --save-keys "$keys" >/dev/null
 expect "can be restored" kubus backup --verify "$to" --keys "$keys"
-expect "can be restored" kubus backup --verify "$first" --keys "$keys"
+expect "can be restored" kubus backup verify "$first" --keys "$keys"
 expect "keys aren't saved" kubus backup --replace-key
 expect "keys aren't saved" kubus doctor
 

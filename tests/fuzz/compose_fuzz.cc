@@ -74,9 +74,9 @@ void translate(std::string_view text) {
   // The file itself serves as the configuration of an image, which can have any content.
   boost::json::error_code code;
   const boost::json::value config = boost::json::parse(text, code);
-  project.standing.format = compose::Format::kNewProject;
+  project.facts.format = compose::Format::kNewProject;
   for (const compose::Workload& workload : out.workloads)
-    project.standing.images[workload.service] = {"i", "", kubus::object_in(config, "x-config")};
+    project.facts.images[workload.service] = {"i", "", kubus::object_in(config, "x-config")};
   compose::Report report;
   compose::translate(project, &report);
 }

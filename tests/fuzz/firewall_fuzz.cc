@@ -26,7 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(port.port != 0 && port.pod_port != 0 && port.protocol.size() <= 4);
   for (const char* protocol : {"TCP", "UDP"}) {
     std::istringstream table(text);
-    for (const agents::Listener& listener : agents::parse_listeners(table, protocol))
+    for (const sockets::Listener& listener : sockets::parse_listeners(table, protocol))
       KUBUS_CHECK(listener.port >= 0 && listener.port <= UINT16_MAX);
   }
   return 0;

@@ -158,8 +158,8 @@ class Trial {
 
   void take_way_back(const json::object& answer) {
     Session session = stage_.as("olga");
-    inquiry::UndoPlan plan = must(inquiry::plan_undo(session, undo_in(answer)));
-    must(inquiry::execute_undo(session, &plan));
+    undo::UndoPlan plan = must(undo::plan_undo(session, undo_in(answer)));
+    must(undo::execute_undo(session, &plan));
     std::string then = string_in(object_in(answer, "wayBack"), "then");
     if (then.empty()) return;
     RE2::Replace(&then, R"(^kubus (?:rollout )?(\w+ \w+)/(\S+) -n (\S+)$)", R"(olga \1/\3/\2)");

@@ -4,7 +4,7 @@ set(base ${CMAKE_SOURCE_DIR}/schemas/lib/base)
 set(host ${CMAKE_SOURCE_DIR}/services/common/host)
 add_executable(kubus-cni ../main.cc ../addresses.cc ../bridge_settings.cc ../docker_resolver.cc ../links.cc
   ${base}/check.cc ${base}/ip.cc ${base}/result.cc ${base}/strings.cc
-  ${host}/node/pod_addresses.cc ${host}/os/files.cc ${host}/os/installation.cc ${host}/os/programs.cc)
+  ${host}/node/pod_network/pod_addresses.cc ${host}/os/files.cc ${host}/os/installation.cc ${host}/os/programs.cc)
 set_target_properties(kubus-cni PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(kubus-cni PRIVATE ${CMAKE_SOURCE_DIR})
 target_include_directories(kubus-cni SYSTEM PRIVATE ${NETLINK_INCLUDE_DIRS})

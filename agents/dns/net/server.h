@@ -16,7 +16,7 @@ namespace kubus::dns {
 class Server {
  public:
   // Listens until it is destroyed. kUnavailable: it can't, with the reason.
-  // `docker_clients`: the path of agents::kDockerClientsDirectory; may be "".
+  // `docker_clients`: the path of containers::kDockerClientsDirectory; may be "".
   // `holder`: if the port is in use by this process, both answer on its sockets; 0: none.
   static Result<std::unique_ptr<Server>> open(boost::asio::io_context& loop, Responder& responder,
                                               const std::string& address, uint16_t port,

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "agents/dns/zone/name.h"
-#include "services/common/host/node/docker_resolver.h"
+#include "services/common/host/node/containers/docker_resolver.h"
 
 namespace kubus::dns {
 namespace {
@@ -61,7 +61,7 @@ Answers::Answers(Zone& zone)
     : zone_(zone),
       pods_(wire_name("pod." + zone.domain())),
       services_(wire_name("svc." + zone.domain())),
-      as_given_(wire_name(agents::kAsGivenPrefix + zone.domain())) {
+      as_given_(wire_name(containers::kAsGivenPrefix + zone.domain())) {
   const std::string& domain = zone.domain();
   Record authority{domain, RecordType::kSoa, kServer + domain};
   std::vector<Record> own = {authority,

@@ -37,7 +37,7 @@ class Answers {
   Zone& zone_;
   std::string pods_;      // the domain of the names that consist of a Pod's address
   std::string services_;  // the domain above the namespaces of Services
-  std::string as_given_;  // see agents::kAsGivenPrefix
+  std::string as_given_;  // see containers::kAsGivenPrefix
   Record given_name_;     // the last alias in that domain
   SharedReply no_such_name_, no_such_type_;
 };

@@ -15,7 +15,7 @@ namespace kubus::dns {
 // Seconds for which clients may keep what the cluster answers.
 constexpr uint32_t kTtl = 5;
 
-// Returns the namespace of a client with agents::kDockerResolver, and "" for any other client.
+// Returns the namespace of a client with containers::kDockerResolver, and "" for any other client.
 // It is called only if the answer may depend on it.
 using ClientNamespace = std::function<std::string()>;
 

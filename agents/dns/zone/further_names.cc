@@ -3,14 +3,15 @@
 #include <algorithm>
 
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::dns {
 
 void add_further_names(const Object& service, const std::string& domain,
                        std::vector<Record>* records) {
   constexpr size_t kMaxNames = 64;  // each one copies all addresses
-  auto names = agents::annotation_values(service.annotation(agents::kDnsNames).value_or(""));
+  auto names =
+      containers::annotation_values(service.annotation(containers::kDnsNames).value_or(""));
   if (names.empty()) return;
   names.resize(std::min(names.size(), kMaxNames));
   std::string suffix = "." + std::string(service.ns()) + ".svc." + domain;
@@ -21,7 +22,7 @@ void add_further_names(const Object& service, const std::string& domain,
     if (record.name != own || (!address && record.type != RecordType::kNone)) continue;
     for (const std::string& name : names) {
       record.name = to_lower(name) + suffix;
-      if (agents::is_host_name(record.name)) records->push_back(record);
+      if (containers::is_host_name(record.name)) records->push_back(record);
     }
   }
   std::sort(records->begin(), records->end());

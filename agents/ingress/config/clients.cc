@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "agents/ingress/config/guards.h"
+#include "agents/ingress/config/access_rules.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/lookup.h"
 

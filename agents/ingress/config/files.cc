@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "agents/ingress/config/access_rules.h"
 #include "agents/ingress/config/closed_connections.h"
 #include "agents/ingress/config/frontends.h"
-#include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
 #include "agents/ingress/config/handshakes.h"
 #include "agents/ingress/config/logins.h"
@@ -81,7 +81,7 @@ class Renderer {
     text += kLastBackends;
     text += kAnsweredConnections;
     text += redirect();
-    text += render_guard_sections(model_, settings_);
+    text += render_access_sections(model_, settings_);
     Slots blank;
     for (const auto& [backend, servers] : slots) blank[backend].resize(servers.size());
     out_.id = digest_of(text + backends(blank));
@@ -98,7 +98,7 @@ class Renderer {
     out += "  tune.bufsize " + std::to_string(buffer) + "\n";
     out += "  lua-load-per-thread " + out_.add(kClosedConnectionScript, ".lua") + "\n";
     if (needs_script(model_))
-      out += "  lua-load-per-thread " + out_.add(kGuardScript, ".lua") + "\n";
+      out += "  lua-load-per-thread " + out_.add(kAccessScript, ".lua") + "\n";
     out += std::string("  stats socket unix@") + kAdminSocket +
            " mode 600 level admin expose-fd listeners" + serving_threads(model_, settings_) + "\n";
     if (has_logins(model_)) out += fmt::format("  nbthread {}\n", settings_.threads + 1);

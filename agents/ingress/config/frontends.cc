@@ -4,8 +4,8 @@
 
 #include <set>
 
+#include "agents/ingress/config/access_rules.h"
 #include "agents/ingress/config/clients.h"
-#include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handshakes.h"
 #include "agents/ingress/config/health.h"
 #include "agents/ingress/config/logins.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "agents/ingress/config/access_rules.h"
 #include "agents/ingress/config/cors.h"
-#include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/scripts.h"
 #include "agents/ingress/config/text.h"
 #include "agents/ingress/routing/pattern.h"

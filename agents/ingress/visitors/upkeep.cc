@@ -64,8 +64,8 @@ void Upkeep::on_silence(const agents::Silence& silence) {
 
 // The file is in memory, and the routes are read only while there are leases and silent machines.
 void Upkeep::check_cut_off() {
-  agents::LeaseEnds leases;
-  if (!silence_.all.empty()) leases = agents::decode_lease_ends(read_or_empty(leases_file_));
+  pool::LeaseEnds leases;
+  if (!silence_.all.empty()) leases = pool::decode_lease_ends(read_or_empty(leases_file_));
   const bool now =
       !leases.empty() && is_cut_off(leases, ports_.clock, agents::routed_node_ranges(), silence_);
   if (std::exchange(is_cut_off_, now) == now) return;

@@ -14,7 +14,7 @@ namespace kubus::ingress::visitors {
 
 class Upkeep {
  public:
-  // `directory`: haproxy's. `leases_file`: see agents::lease_ends_file(); "": there is none.
+  // `directory`: haproxy's. `leases_file`: see pool::lease_ends_file(); "": there is none.
   Upkeep(bus::Ports ports, std::string directory, std::string leases_file);
   Upkeep(const Upkeep&) = delete;
 

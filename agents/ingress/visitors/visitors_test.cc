@@ -92,11 +92,11 @@ TEST(CutOff, NeedsALeaseThatHasEndedAndTheSilenceOfAllMachines) {
   kit::testing::Cluster cluster;
   const bus::Clock& clock = cluster.host("ingress").ports().clock;
   auto lease = [&] {
-    return agents::LeaseEnd{clock.now() + kLease, clock.wall_ns() + bus::Duration(kLease).count()};
+    return pool::LeaseEnd{clock.now() + kLease, clock.wall_ns() + bus::Duration(kLease).count()};
   };
   const std::set<ip::Range> one{*ip::parse_range("10.244.1.0/24")},
       both{*one.begin(), *ip::parse_range("10.244.2.0/24")};
-  agents::LeaseEnds leases{{"first", lease()}};
+  pool::LeaseEnds leases{{"first", lease()}};
   EXPECT_FALSE(is_cut_off({}, clock, both, {both, both}));
   EXPECT_FALSE(is_cut_off(leases, clock, both, {both, both}));
   cluster.world.run_for(2 * kLease);
@@ -105,7 +105,7 @@ TEST(CutOff, NeedsALeaseThatHasEndedAndTheSilenceOfAllMachines) {
   EXPECT_FALSE(is_cut_off(leases, clock, both, {one, one}));
   EXPECT_FALSE(is_cut_off(leases, clock, {}, {})) << "without routes, nothing is probed";
   leases["first"].is_confined = true;
-  EXPECT_FALSE(is_cut_off(agents::decode_lease_ends(agents::encode_lease_ends(leases)), clock, both,
+  EXPECT_FALSE(is_cut_off(pool::decode_lease_ends(pool::encode_lease_ends(leases)), clock, both,
                           {both, both}));
   leases["first"] = lease();
   EXPECT_FALSE(is_cut_off(leases, clock, both, {both, both}));

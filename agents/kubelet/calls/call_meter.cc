@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/kept/calls.h"
@@ -81,7 +81,7 @@ void CallMeter::stop() {
   measuring_.reset();
   std::erase_if(callers_, [](const auto& entry) { return entry.second.has_ended; });
   options_.report(kept::kCallsOff);
-  kit::run_aside(ports_, kTapLane, [tap = tap_, options = options_]() -> Status {
+  kit::run_in_background(ports_, kTapLane, [tap = tap_, options = options_]() -> Status {
     const bool was_open = std::exchange(*tap, nullptr) != nullptr;
     if (::unlink((options.state_dir + kTapMarker).c_str()) != 0 && !was_open) return {};
     return options.edge.remove();

@@ -14,7 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/storage/v1/storage_generated.h"
-#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/node/containers/pod_directories.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -84,7 +84,7 @@ std::string target_path_of(const CsiSource& s) {
   std::string name(s.volume ? s.volume.name() : s.name);
   if (const auto* same = s.volume ? volume_named(s.pod, name) : nullptr; same && same->csi())
     name += "~persistent";
-  return fmt::format("/pods/{}/volumes/{}/{}/mount", s.pod.uid(), agents::kCsiDirectory, name);
+  return fmt::format("/pods/{}/volumes/{}/{}/mount", s.pod.uid(), containers::kCsiDirectory, name);
 }
 
 Status check_lifecycle(const CsiSource& s) {

@@ -12,7 +12,7 @@
 #include "agents/kubelet/kept/kept_usage.h"
 #include "agents/kubelet/logs/log_keeper.h"
 #include "agents/kubelet/pods/units.h"
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "bus/kit/reports.h"
 #include "schemas/lib/base/lookup.h"
 #include "services/common/host/os/files.h"
@@ -93,7 +93,7 @@ Keeper::Keeper(bus::Ports ports, Edges edges, Identity identity, KeepLimits limi
       return files.load(now, had_pods);
     });
   } else if (exists(dir)) {
-    kit::run_aside(ports_, kKeptLane, [dir] {
+    kit::run_in_background(ports_, kKeptLane, [dir] {
       std::error_code code;
       std::filesystem::remove_all(dir, code);
       return code ? Error(Code::kInternal, "can't remove " + dir + ": " + code.message())

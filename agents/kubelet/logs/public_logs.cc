@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "services/common/host/node/log_directories.h"
+#include "services/common/host/node/containers/log_directories.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -74,8 +74,8 @@ void PublicLogs::update(const DesiredPod& pod, const ObservedPod& observed,
 void PublicLogs::remove(const std::string& uid) {
   pods_.erase(uid);
   if (root_.empty()) return;
-  for (const auto& [pod, dir] : agents::pod_log_directories(root_)) {
-    if (pod == uid) agents::remove_pod_logs(root_, dir);
+  for (const auto& [pod, dir] : containers::pod_log_directories(root_)) {
+    if (pod == uid) containers::remove_pod_logs(root_, dir);
   }
 }
 

@@ -7,7 +7,7 @@
 
 #include "schemas/lib/object.h"
 #include "services/common/host/node/latest_write.h"
-#include "services/common/host/node/pod_addresses.h"
+#include "services/common/host/node/pod_network/pod_addresses.h"
 
 namespace kubus::kubelet {
 
@@ -20,16 +20,16 @@ class AddressKeeper {
   AddressKeeper(bus::Ports ports, const std::string& state_dir,
                 const std::vector<Object>& last_known);
 
-  const agents::AddressedPods& all() const { return pods_; }
+  const pod_network::AddressedPods& all() const { return pods_; }
   // Also removes the Pod's addresses from all other Pods.
-  void set(const std::string& uid, const agents::AddressedPod& pod);
+  void set(const std::string& uid, const pod_network::AddressedPod& pod);
   void erase(const std::string& uid);
 
  private:
-  void write_aside();
+  void write_in_background();
 
   std::string state_dir_;
-  agents::AddressedPods pods_;
+  pod_network::AddressedPods pods_;
   agents::LatestWrite writes_;
 };
 

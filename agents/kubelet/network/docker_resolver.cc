@@ -2,15 +2,15 @@
 
 #include <unistd.h>
 
-#include "services/common/host/node/docker_resolver.h"
+#include "services/common/host/node/containers/docker_resolver.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 
 Status request_docker_resolver(const SandboxConfig& sandbox, const Identity& identity) {
   if (!identity.on_disk()) return {};
-  std::string path = identity.pod_dir(sandbox.uid) + agents::kDockerResolverFile;
-  auto annotation = sandbox.annotations.find(agents::kDockerResolver);
+  std::string path = identity.pod_dir(sandbox.uid) + containers::kDockerResolverFile;
+  auto annotation = sandbox.annotations.find(containers::kDockerResolver);
   if (annotation != sandbox.annotations.end() && annotation->second == "true")
     return write_in_place(path, identity.dns.server);
   ::unlink(path.c_str());

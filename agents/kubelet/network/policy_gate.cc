@@ -19,13 +19,13 @@ bool has_containers_in(const SandboxStatus& sandbox, const ObservedPod& observed
   return std::ranges::count(observed.containers, sandbox.id, &ContainerStatus::sandbox_id) > 0;
 }
 
-bool shares_address(const agents::AddressedPod& other, const StartingPod& pod) {
+bool shares_address(const pod_network::AddressedPod& other, const StartingPod& pod) {
   return std::ranges::find_first_of(other.addresses, pod.addresses) != other.addresses.end();
 }
 
-agents::AddressedPod entry_in(const agents::AddressedPods& pods, const std::string& uid) {
+pod_network::AddressedPod entry_in(const pod_network::AddressedPods& pods, const std::string& uid) {
   auto found = pods.find(uid);
-  return found == pods.end() ? agents::AddressedPod() : found->second;
+  return found == pods.end() ? pod_network::AddressedPod() : found->second;
 }
 
 }  // namespace
@@ -49,8 +49,8 @@ PolicyGate::PolicyGate(bus::Ports ports, kit::Client& client, PolicyGateOptions 
       client_(client),
       options_(std::move(options)),
       addresses_(ports, options_.state_dir, last_known) {
-  auto kept = agents::read_kept_file(options_.proxy_state_dir + agents::kKeptPoliciesFile,
-                                     agents::kMaxKeptPoliciesBytes);
+  auto kept = agents::read_kept_file(options_.proxy_state_dir + pod_network::kKeptPoliciesFile,
+                                     pod_network::kMaxKeptPoliciesBytes);
   rules_.kept = kept && !kept->empty();
   timer_ = ports_.clock.after(kReadRulesEvery, [this] { on_poll(); });
 }
@@ -124,7 +124,7 @@ void PolicyGate::observe(const std::string& uid, const ObservedPod& observed) {
   if (!sandbox || !sandbox->ready || sandbox->ips.empty() || !has_containers_in(*sandbox, observed))
     return;
   starts_.erase(uid);
-  const agents::AddressedPod ruled = entry_in(rules_.pods ? *rules_.pods : recorded(), uid);
+  const pod_network::AddressedPod ruled = entry_in(rules_.pods ? *rules_.pods : recorded(), uid);
   addresses_.set(uid, {sorted_addresses(sandbox->ips), ruled.selected, ruled.confined});
 }
 
@@ -138,7 +138,7 @@ void PolicyGate::release(const std::string& uid) {
 }
 
 void PolicyGate::read_rules() {
-  rules_.pods = agents::decode_addressed_pods(read_or_empty(options_.enforced_file));
+  rules_.pods = pod_network::decode_addressed_pods(read_or_empty(options_.enforced_file));
 }
 
 void PolicyGate::on_poll() {
@@ -146,7 +146,7 @@ void PolicyGate::on_poll() {
   read_rules();
   if (!rules_.pods) return;
   for (const auto& [uid, pod] : recorded()) {
-    const agents::AddressedPod ruled = entry_in(*rules_.pods, uid);
+    const pod_network::AddressedPod ruled = entry_in(*rules_.pods, uid);
     if (pod.selected != ruled.selected || pod.confined != ruled.confined) options_.retry(uid);
   }
 }

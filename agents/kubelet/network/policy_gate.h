@@ -17,8 +17,8 @@ namespace kubus::kubelet {
 
 // What the proxy has reported.
 struct EnforcedRules {
-  std::optional<agents::AddressedPods> pods;  // not set: it has loaded no rules since the boot
-  bool kept = false;                          // it had rules on disk when the kubelet started
+  std::optional<pod_network::AddressedPods> pods;  // not set: it has loaded no rules since the boot
+  bool kept = false;                               // it had rules on disk when the kubelet started
 };
 
 struct StartingPod {
@@ -33,7 +33,7 @@ bool rules_cover(const StartingPod& pod, const EnforcedRules& rules);
 
 struct PolicyGateOptions {
   std::string state_dir, proxy_state_dir;
-  std::string enforced_file;  // see agents::enforced_pods_file()
+  std::string enforced_file;  // see pod_network::enforced_pods_file()
   // Called for a Pod that needs another call of hold() or observe().
   std::function<void(const std::string& uid)> retry;
 };
@@ -57,7 +57,7 @@ class PolicyGate {
   void release(const std::string& uid);
   // Whether the rule `network` binds a Pod that hold() has let start.
   bool is_confined(const std::string& uid) const;
-  const agents::AddressedPods& recorded() const { return addresses_.all(); }
+  const pod_network::AddressedPods& recorded() const { return addresses_.all(); }
 
  private:
   // A Pod whose sandbox has no container yet.

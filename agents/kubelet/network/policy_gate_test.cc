@@ -37,16 +37,16 @@ class KubeletPolicies : public KubeletTest {
   }
   void create_web() { create("web", R"({"containers":[{"name":"c","image":"web:1"}]})"); }
   std::string uid() const { return std::string(store_.find(pod("web")).uid()); }
-  agents::AddressedPods reported(bool selected) const {
+  pod_network::AddressedPods reported(bool selected) const {
     std::string address = store_.find(pod("web")).field("status.podIP").value_or("");
     return {{uid(), {sorted_addresses({address}), selected}}};
   }
-  agents::AddressedPods recorded() const {
-    return agents::decode_addressed_pods(read_or_empty(dir_ + agents::kPodAddressesFile))
-        .value_or(agents::AddressedPods());
+  pod_network::AddressedPods recorded() const {
+    return pod_network::decode_addressed_pods(read_or_empty(dir_ + pod_network::kPodAddressesFile))
+        .value_or(pod_network::AddressedPods());
   }
-  void enforce(const agents::AddressedPods& pods) {
-    ASSERT_TRUE(write_in_place(dir_ + "/enforced", agents::encode_addressed_pods(pods)));
+  void enforce(const pod_network::AddressedPods& pods) {
+    ASSERT_TRUE(write_in_place(dir_ + "/enforced", pod_network::encode_addressed_pods(pods)));
   }
   bool starts_within(int time) {
     size_t before = runtime_.done().size();
@@ -79,12 +79,12 @@ TEST_F(KubeletPolicies, ASelectedPodWaitsForRulesWithItsAddressAndItsPolicy) {
   select_all();
   create_web();
   EXPECT_TRUE(waits_for("web", "enforces NetworkPolicies"));
-  agents::AddressedPod own = reported(true).at(uid());
-  for (const agents::AddressedPods& outdated :
-       {agents::AddressedPods(), reported(false), agents::AddressedPods{{"former", own}},
-        agents::AddressedPods{{uid(), {sorted_addresses({"10.0.0.99"}), true}}}}) {
+  pod_network::AddressedPod own = reported(true).at(uid());
+  for (const pod_network::AddressedPods& outdated :
+       {pod_network::AddressedPods(), reported(false), pod_network::AddressedPods{{"former", own}},
+        pod_network::AddressedPods{{uid(), {sorted_addresses({"10.0.0.99"}), true}}}}) {
     enforce(outdated);
-    EXPECT_FALSE(starts_within(15)) << agents::encode_addressed_pods(outdated);
+    EXPECT_FALSE(starts_within(15)) << pod_network::encode_addressed_pods(outdated);
   }
   enforce(reported(true));
   EXPECT_TRUE(starts_within(2));
@@ -96,7 +96,7 @@ TEST_F(KubeletPolicies, AConfinedPodWaitsForItsRulesAlsoAfterABoot) {
       json::parse(R"({"metadata":{"name":"default","labels":{"kubus.io/confined":"true"}}})"));
   create_web();
   ASSERT_FALSE(starts_within(3));
-  agents::AddressedPods rules = reported(true);
+  pod_network::AddressedPods rules = reported(true);
   enforce(rules);
   EXPECT_FALSE(starts_within(15)) << "the proxy has missed the label";
   rules[uid()] = {rules[uid()].addresses, false, true};
@@ -152,8 +152,8 @@ TEST_F(KubeletPolicies, APodOfAnEarlierReleaseKeepsItsAddressAndWaitsForTheKeptR
   create_web();
   ASSERT_TRUE(becomes("web", "Running"));
   world_.run_for(seconds(3));
-  std::filesystem::remove(dir_ + agents::kPodAddressesFile);
-  ASSERT_TRUE(agents::write_kept_file(dir_ + agents::kKeptPoliciesFile, "rules"));
+  std::filesystem::remove(dir_ + pod_network::kPodAddressesFile);
+  ASSERT_TRUE(agents::write_kept_file(dir_ + pod_network::kKeptPoliciesFile, "rules"));
   boot_alone();
   EXPECT_EQ(recorded(), reported(false));
   EXPECT_FALSE(starts_within(30));
@@ -181,12 +181,12 @@ TEST_F(KubeletPolicies, TheAddressOfAPodThatHasFinishedOrVanishedIsFree) {
 TEST(RulesCover, NoPodAtTheAddressOfAnother) {
   std::vector<ip::Address> addresses = sorted_addresses({"fd00::2", "10.0.0.2"});
   StartingPod open{"new", addresses, false}, unknown{"new", addresses};
-  EnforcedRules former{agents::AddressedPods{{"old", {{addresses[1]}, false}}}};
-  EnforcedRules others{agents::AddressedPods{{"old", {sorted_addresses({"10.0.0.3"}), true}}}};
+  EnforcedRules former{pod_network::AddressedPods{{"old", {{addresses[1]}, false}}}};
+  EnforcedRules others{pod_network::AddressedPods{{"old", {sorted_addresses({"10.0.0.3"}), true}}}};
   EXPECT_FALSE(rules_cover(open, former));
   EXPECT_TRUE(rules_cover(open, others));
   EXPECT_FALSE(rules_cover(unknown, others));
-  EXPECT_TRUE(rules_cover(unknown, {agents::AddressedPods{{"new", {addresses, false}}}}));
+  EXPECT_TRUE(rules_cover(unknown, {pod_network::AddressedPods{{"new", {addresses, false}}}}));
 }
 
 }  // namespace

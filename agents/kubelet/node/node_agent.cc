@@ -9,7 +9,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -191,7 +191,7 @@ void NodeAgent::judge() {
   report_.why_not =
       !prepared_           ? prepared_.error().message
       : waits_for_plugin() ? phrase::kNoNetworkPlugin + cni_conf_dir_ + " yet: " + state_.message
-      : state_.runtime_ready && node() && pod_cidr_of(node()).empty() ? agents::kNoPodRange
+      : state_.runtime_ready && node() && pod_cidr_of(node()).empty() ? pod_network::kNoPodRange
       : state_.message.empty()                                        ? "the runtime isn't ready"
                                : "the runtime: " + state_.message;
   if (report_.ready) report_.why_not.clear();

@@ -13,7 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/kept/calls.h"
@@ -267,9 +267,9 @@ void keep_foreign_types(const json::object& old, const char* field, json::object
 // A vendor's cloud controller manages the addresses, until the machine's own ones change.
 bool has_vendors_addresses(const Object& node, const NodeReport& r) {
   return node.annotation(cloud_controller::kProvidedAddress) &&
-         agents::internal_address_of(node, ip::Family::kV4) == ip::parse_address(r.address) &&
-         (r.ipv6_address.empty() ||
-          agents::internal_address_of(node, ip::Family::kV6) == ip::parse_address(r.ipv6_address));
+         pod_network::internal_address_of(node, ip::Family::kV4) == ip::parse_address(r.address) &&
+         (r.ipv6_address.empty() || pod_network::internal_address_of(node, ip::Family::kV6) ==
+                                        ip::parse_address(r.ipv6_address));
 }
 
 // Extended resources that somebody has added to the capacity are all for Pods.

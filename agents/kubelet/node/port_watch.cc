@@ -40,7 +40,7 @@ machine_ports::Record PortWatch::refresh() {
   timer_ = clock_.after(kReadListenersEvery, [this] { refresh(); });
   record.listeners.clear();
   const std::set<Use> seen_before = std::exchange(seen_, {});
-  for (const agents::Listener& l : options_.listeners()) {
+  for (const sockets::Listener& l : options_.listeners()) {
     auto is_in = [&](const std::vector<int>& ports) {
       return l.protocol == "TCP" && std::ranges::count(ports, l.port) > 0;
     };

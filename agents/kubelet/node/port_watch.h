@@ -16,7 +16,7 @@
 namespace kubus::kubelet {
 
 struct PortWatchOptions {
-  std::function<std::vector<agents::Listener>()> listeners = {};  // null: nothing is watched
+  std::function<std::vector<sockets::Listener>()> listeners = {};  // null: nothing is watched
   std::vector<int> of_ingress = {};
   bus::Duration uptime = {};  // of the machine
 };

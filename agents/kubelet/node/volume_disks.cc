@@ -8,7 +8,7 @@
 #include <sstream>
 
 #include "agents/kubelet/volumes/known_disks.h"
-#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/node/containers/pod_directories.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 
@@ -66,7 +66,7 @@ std::vector<VolumeDirectory> volume_directories(const std::string& state_dir,
     fs::path view = entry.point;
     // A silent server would stop the survey for all volumes.
     if (entry.point.starts_with(pods) && !entry.has_server &&
-        view.parent_path().filename() == agents::kLocalVolumesDirectory)
+        view.parent_path().filename() == containers::kLocalVolumesDirectory)
       out.push_back({view.filename(), view, false});
   }
   return out;

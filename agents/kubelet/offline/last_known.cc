@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "services/common/host/node/kept_file.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/secrets/seal.h"
@@ -68,7 +68,7 @@ void LastKnown::sync_soon(const std::string& path) {
 
 void LastKnown::sync() {
   sync_timer_.reset();
-  kit::run_aside(ports_, "last known", [paths = std::exchange(unsynced_, {})] {
+  kit::run_in_background(ports_, "last known", [paths = std::exchange(unsynced_, {})] {
     for (const std::string& path : paths) (void)sync_file(path);  // it may have been removed
     return Status();
   });

@@ -9,7 +9,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/image/containerd_errors.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -49,7 +49,7 @@ json::object waiting(std::string reason, const std::string& message) {
 json::object not_started(const DesiredPod& pod, const DesiredContainer& c,
                          const PodMemory& memory) {
   const ContainerMemory& m = memory.of(c.name);
-  if (c.stopped) return waiting(agents::kStoppedReason, "");
+  if (c.stopped) return waiting(containers::kStoppedReason, "");
   if (!m.reason.empty() && m.reason != "ContainerCreating") return waiting(m.reason, m.message);
   bool has_init = !pod.containers.empty() && pod.containers.front().init;
   return waiting(has_init ? "PodInitializing" : "ContainerCreating",
@@ -89,7 +89,7 @@ void note_request(const DesiredContainer& c, const ContainerMemory& m, const Con
                   json::value* state) {
   json::value* end = state->as_object().if_contains("terminated");
   if (end && (ends_on_request(c, *run) || run->id == m.stopped_run))
-    end->at("reason") = agents::kStoppedReason;
+    end->at("reason") = containers::kStoppedReason;
 }
 
 // What the node grants, and what the run has already.

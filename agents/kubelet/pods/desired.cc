@@ -6,8 +6,8 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/pods/os.h"
 
 namespace kubus::kubelet {
@@ -94,11 +94,12 @@ void look_at(const Container& c, std::vector<std::string>* out) {
 
 void read_requests(const Object& pod, DesiredPod* out) {
   if (!pod.meta().annotations()) return;
-  out->only_describes = pod.annotation(agents::kDescribeImages) == "true";
-  out->stop_seconds = parse_integer<uint16_t>(pod.annotation(agents::kStopSeconds).value_or(""));
+  out->only_describes = pod.annotation(containers::kDescribeImages) == "true";
+  out->stop_seconds =
+      parse_integer<uint16_t>(pod.annotation(containers::kStopSeconds).value_or(""));
   for (DesiredContainer& c : out->containers) {
-    c.stopped = pod.annotation(agents::stop_annotation(c.name)) == "true";
-    std::string_view id = pod.annotation(agents::restart_annotation(c.name)).value_or("");
+    c.stopped = pod.annotation(containers::stop_annotation(c.name)) == "true";
+    std::string_view id = pod.annotation(containers::restart_annotation(c.name)).value_or("");
     c.restarted_run = id.substr(id.rfind('/') + 1);
   }
 }
@@ -112,7 +113,7 @@ DesiredPod read_pod(const Object& pod) {
   out.name = pod.name();
   out.uid = pod.uid();
   out.terminating = pod.terminating();
-  out.keeps_completed = pod.annotation(agents::kKeepCompleted) == "true";
+  out.keeps_completed = pod.annotation(containers::kKeepCompleted) == "true";
   if (const PodSpec* spec = root->spec()) {
     if (spec->restart_policy()) out.restart_policy = spec->restart_policy()->str();
     out.grace_seconds = spec->termination_grace_period_seconds().value_or(30);

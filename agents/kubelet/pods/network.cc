@@ -4,7 +4,7 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/docker_resolver.h"
+#include "services/common/host/node/containers/docker_resolver.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
@@ -56,7 +56,7 @@ DnsConfig cluster_dns(std::string_view ns, const ClusterDns& cluster, const DnsC
 void add_as_given(const ClusterDns& cluster, std::vector<std::string>* searches) {
   auto last_own = std::ranges::find(*searches, cluster.domain);
   if (searches->end() - last_own > 1)
-    searches->insert(last_own + 1, agents::kAsGivenPrefix + cluster.domain);
+    searches->insert(last_own + 1, containers::kAsGivenPrefix + cluster.domain);
 }
 
 // Loopback addresses, and those that name an interface of the node.
@@ -128,7 +128,7 @@ std::optional<DnsConfig> dns_of(const Object& pod, const ClusterDns& cluster,
     out = on_node_network(spec) ? node : reachable_dns(node, cluster);
   }
   if (spec.dns_config()) add_config(*spec.dns_config(), &out);
-  if (pod.annotation(agents::kDockerResolver) == "true" && !on_node_network(spec))
+  if (pod.annotation(containers::kDockerResolver) == "true" && !on_node_network(spec))
     add_as_given(cluster, &out.searches);
   limit(&out);
   if (out.servers.empty() && out.searches.empty() && out.options.empty()) return std::nullopt;

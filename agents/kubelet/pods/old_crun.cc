@@ -6,7 +6,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -28,7 +28,7 @@ CrunFit crun_fit_of(const Object& pod) {
   constexpr int64_t kOfImage = -1;
   const boost::json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
   int64_t pod_user = kubus::number_in(object_in(spec, "securityContext"), "runAsUser", kOfImage);
-  CrunFit out{.needs_runc = pod.annotation(agents::kUserName).has_value()};
+  CrunFit out{.needs_runc = pod.annotation(containers::kUserName).has_value()};
   for (const char* list : {"initContainers", "containers"}) {
     for (const boost::json::value& container : array_in(spec, list)) {
       const boost::json::object& security = object_in(container, "securityContext");

@@ -5,8 +5,8 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -21,7 +21,7 @@ struct ListedMount {
 std::vector<ListedMount> listed_mounts(const Object& pod, const core::v1::Container& container,
                                        const char* annotation) {
   std::vector<ListedMount> out;
-  auto names = agents::annotation_values(pod.annotation(annotation).value_or(""));
+  auto names = containers::annotation_values(pod.annotation(annotation).value_or(""));
   const auto* volumes = pod.as<core::v1::Pod>()->spec()->volumes();
   if (names.empty() || !volumes || !container.volume_mounts()) return out;
   for (const auto* volume : *volumes) {
@@ -29,7 +29,7 @@ std::vector<ListedMount> listed_mounts(const Object& pod, const core::v1::Contai
     for (const auto* mount : *container.volume_mounts()) {
       bool entire = text_of(mount->sub_path()).empty() && text_of(mount->sub_path_expr()).empty();
       bool of_replica = volume->persistent_volume_claim() &&
-                        text_of(mount->sub_path_expr()).starts_with(agents::kReplicaFolder);
+                        text_of(mount->sub_path_expr()).starts_with(containers::kReplicaFolder);
       if ((entire || of_replica) && text_of(mount->name()) == text_of(volume->name()))
         out.push_back({volume, mount});
     }
@@ -46,13 +46,13 @@ bool restricts_user(const Context* context) {
 
 void apply_pod_options(const Object& pod, const core::v1::Container& container,
                        ContainerConfig* config) {
-  std::string_view user = pod.annotation(agents::kUserName).value_or("");
+  std::string_view user = pod.annotation(containers::kUserName).value_or("");
   if (!user.empty() && !restricts_user(container.security_context()) &&
       !restricts_user(pod.as<core::v1::Pod>()->spec()->security_context())) {
     config->security.run_as_user.reset();
     config->security.run_as_username = user;
   }
-  for (const ListedMount& listed : listed_mounts(pod, container, agents::kDeviceVolumes)) {
+  for (const ListedMount& listed : listed_mounts(pod, container, containers::kDeviceVolumes)) {
     auto mount = std::find_if(config->mounts.begin(), config->mounts.end(), [&](const Mount& m) {
       return m.container_path == text_of(listed.mount->mount_path());
     });
@@ -68,8 +68,8 @@ void apply_pod_options(const Object& pod, const core::v1::Container& container,
 std::string host_lines(const Object& pod, const char* annotation, const std::string& address) {
   std::string out;
   for (const std::string& name :
-       agents::annotation_values(pod.annotation(annotation).value_or(""))) {
-    if (agents::is_host_name(name)) out += address + "\t" + name + "\n";
+       containers::annotation_values(pod.annotation(annotation).value_or(""))) {
+    if (containers::is_host_name(name)) out += address + "\t" + name + "\n";
   }
   return out;
 }
@@ -77,7 +77,7 @@ std::string host_lines(const Object& pod, const char* annotation, const std::str
 std::vector<MountToFill> mounts_to_fill(const Object& pod, const core::v1::Container& container,
                                         const std::map<std::string, std::string>& volumes) {
   std::vector<MountToFill> out;
-  for (const auto& [volume, mount] : listed_mounts(pod, container, agents::kFillFromImage)) {
+  for (const auto& [volume, mount] : listed_mounts(pod, container, containers::kFillFromImage)) {
     const auto* claim = volume->persistent_volume_claim();
     bool writable = volume->empty_dir() || volume->host_path() ||
                     (claim && !claim->read_only().value_or(false)) ||
@@ -88,8 +88,8 @@ std::vector<MountToFill> mounts_to_fill(const Object& pod, const core::v1::Conta
     if (!writable || path == volumes.end()) continue;
     std::string folder = string_of(mount->sub_path_expr());
     if (!folder.empty())
-      folder.replace(0, agents::kReplicaFolder.size(),
-                     pod.annotation(agents::kReplica).value_or("1"));
+      folder.replace(0, containers::kReplicaFolder.size(),
+                     pod.annotation(containers::kReplica).value_or("1"));
     out.push_back({string_of(mount->mount_path()), path->second, folder,
                    claim ? string_of(claim->claim_name()) : ""});
   }

@@ -1,4 +1,4 @@
-// The annotations of services/common/host/node/pod_options.h, for one container. Pure.
+// The annotations of services/common/host/node/containers/pod_options.h, for one container. Pure.
 #pragma once
 
 #include <map>

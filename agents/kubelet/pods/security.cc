@@ -11,7 +11,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -173,7 +173,7 @@ Status check_sysctls(const PodSpec& spec, const std::vector<std::string>& allowe
       return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
                                     : name == pattern;
     };
-    if (std::count(agents::kSafeSysctls.begin(), agents::kSafeSysctls.end(), name) == 0 &&
+    if (std::count(containers::kSafeSysctls.begin(), containers::kSafeSysctls.end(), name) == 0 &&
         std::ranges::none_of(allowed, covers))
       return refused("the sysctl " + name +
                      " isn't in the list of safe sysctls, or in the node's allowed-unsafe-sysctls");

@@ -7,7 +7,7 @@ namespace kubus::kubelet {
 namespace {
 
 // Blocks. The kernel counts sizes only when it commits.
-Result<Catalog> measure_pool(Subvolumes& subvolumes, const agents::PoolLayout& pool) {
+Result<Catalog> measure_pool(Subvolumes& subvolumes, const pool::PoolLayout& pool) {
   if (!exists(pool.volumes())) return Error(Code::kNotFound, "the node has no usable pool");
   (void)subvolumes.sync(pool.root());
   Catalog out;

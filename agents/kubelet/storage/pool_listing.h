@@ -29,7 +29,7 @@ class PoolListing {
   bus::Ports ports_;
   Edges edges_;
   std::shared_ptr<Subvolumes> subvolumes_;
-  agents::PoolLayout pool_;
+  pool::PoolLayout pool_;
   Lifetime lifetime_;
 };
 

@@ -10,7 +10,7 @@
 #include "agents/kubelet/volumes/disk_use.h"
 #include "bus/full_second.h"
 #include "bus/ports/lanes.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/nodes/conditions.h"
 
@@ -19,7 +19,7 @@ namespace {
 
 // Returns the space that the snapshots of volumes take which are gone, and so have no share any
 // more. Snapshots have extents in common, so those of a volume count up to its former share.
-int64_t bytes_without_share(const agents::PoolLayout& pool, const std::set<std::string>& volumes) {
+int64_t bytes_without_share(const pool::PoolLayout& pool, const std::set<std::string>& volumes) {
   std::map<std::string, int64_t> by_volume;
   const auto listed = list_subvolumes(pool, PoolArea::kSnapshots);
   if (!listed) return 0;
@@ -41,8 +41,8 @@ int64_t bytes_without_share(const agents::PoolLayout& pool, const std::set<std::
 }
 
 PoolReport maintain_pool(const std::string& state_dir, const std::set<std::string>& volumes) {
-  const agents::PoolLayout pool(state_dir);
-  Status s = agents::mount_pool(state_dir);
+  const pool::PoolLayout pool(state_dir);
+  Status s = pool::mount_pool(state_dir);
   // btrfs becomes read-only after an error of its disk.
   if (s && ::access(pool.root().c_str(), W_OK) != 0)
     s = errno_error("cannot write to " + pool.root());
@@ -61,7 +61,7 @@ PoolWatch::PoolWatch(bus::Ports ports, Edges edges, std::string state_dir)
 }
 
 void PoolWatch::check() {
-  if (!agents::has_pool(state_dir_)) return on_report({});
+  if (!pool::has_pool(state_dir_)) return on_report({});
   std::set<std::string> volumes;
   for (const auto& [name, one] : measured_) volumes.insert(name);
   auto report = std::make_shared<PoolReport>();
@@ -71,7 +71,7 @@ void PoolWatch::check() {
       [report, chunks, volumes, state_dir = state_dir_] {
         *report = maintain_pool(state_dir, volumes);
         if (report->bytes == 0) return;
-        if (const auto found = btrfs::chunks_of(agents::pool_mount_point(state_dir)))
+        if (const auto found = btrfs::chunks_of(pool::pool_mount_point(state_dir)))
           *chunks = *found;
       },
       lifetime_.bind([this, report, chunks] {
@@ -150,12 +150,12 @@ void PoolWatch::compact() {
   auto state = std::make_shared<Result<btrfs::Chunks>>(btrfs::Chunks());
   auto freed = std::make_shared<std::optional<Result<bool>>>();
   auto job = [state, freed, state_dir = state_dir_, in_vain = compacted_in_vain_] {
-    const std::string pool = agents::pool_mount_point(state_dir);
+    const std::string pool = pool::pool_mount_point(state_dir);
     const auto chunks = btrfs::chunks_of(pool);
     if (!chunks || *chunks == in_vain) return;
     const ChunkWork work = plan_chunks(*chunks);
     if (work == ChunkWork::kNone) return;
-    (void)agents::maintain_pool_file(state_dir, [&] {
+    (void)pool::maintain_pool_file(state_dir, [&] {
       *freed =
           work == ChunkWork::kFreeAChunk ? btrfs::free_a_chunk(pool) : btrfs::renew_metadata(pool);
       return Status();
@@ -194,7 +194,7 @@ void PoolWatch::measure_volumes() {
   measuring_ = true;
   ports_.workers.run(
       bus::hanging_lane("volumes of the pool"),
-      [all, now = ports_.clock.now(), pool = agents::PoolLayout(state_dir_)] {
+      [all, now = ports_.clock.now(), pool = pool::PoolLayout(state_dir_)] {
         set_quotas(pool, *all);
         for (auto& [name, one] : *all) one.update(now);
       },
@@ -210,7 +210,7 @@ void PoolWatch::measure_volumes() {
 
 // Blocks. It also repairs the quota after an expansion that came while the pool was full or
 // missing.
-void PoolWatch::set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes) {
+void PoolWatch::set_quotas(const pool::PoolLayout& pool, const MeasuredVolumes& volumes) {
   const bool sizes_are_limits = exists(pool.limits_mark());
   auto find_changes = [&] {
     std::map<std::string, int64_t> out;

@@ -47,7 +47,7 @@ class PoolWatch {
   void add_shortage(PoolReport* report) const;
   void drop_kept_surplus(int64_t pool_bytes);
   void measure_volumes();
-  static void set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes);
+  static void set_quotas(const pool::PoolLayout& pool, const MeasuredVolumes& volumes);
   void compact();
 
   bus::Ports ports_;

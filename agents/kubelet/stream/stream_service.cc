@@ -5,7 +5,7 @@
 #include "agents/kubelet/storage/moves/move_files.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/ip.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
@@ -207,7 +207,7 @@ void StreamService::serve_proxy(const Command& c, const PodWorkers::View& view, 
 
 void StreamService::serve_log(const wire::StreamCommandT& c, const PodWorkers::View& view,
                               Opened opened) {
-  for (const char* question : {agents::kListImageVolumes, agents::kCheckTransientVolumes}) {
+  for (const char* question : {containers::kListImageVolumes, containers::kCheckTransientVolumes}) {
     if (c.connect->command == std::vector<std::string>{question})
       return serve_volumes(c, view, std::move(opened));
   }

@@ -6,7 +6,7 @@
 #include "agents/kubelet/volumes/container_files.h"
 #include "bus/ports/lanes.h"
 #include "schemas/bus/envelope_generated.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -32,7 +32,7 @@ void StreamService::serve_volumes(const wire::StreamCommandT& c, const PodWorker
   const bool keeps_files = std::ranges::any_of(
       view.desired.containers, [](const auto& one) { return !one.restarted_run.empty(); });
   auto list = [answer, run = latest != nullptr ? *latest : ContainerStatus(),
-               checks = c.connect->command[0] == agents::kCheckTransientVolumes,
+               checks = c.connect->command[0] == containers::kCheckTransientVolumes,
                socket = identity_.runtime_socket, volumes_dir = identity_.volumes_dir(c.uid),
                pod_start = view.desired.started_at, first_start = first_start_of(view, c.container),
                keeps_files] {

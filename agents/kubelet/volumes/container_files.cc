@@ -9,7 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/image/sha256.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 
@@ -179,7 +179,7 @@ Result<json::object> declared_by_image(const std::string& socket, const std::str
   auto document = document_of_containerd(socket, {"content", "get", id});
   if (!document) return document.error();
   json::object out;
-  for (const char* field : agents::kDescribedFields) {
+  for (const char* field : containers::kDescribedFields) {
     const json::value& value = value_in(value_in(*document, "config"), field);
     if (!value.is_null()) out[field] = value;
   }

@@ -46,7 +46,7 @@ void drop_saved_layers(const std::string& parent);
 // Returns whether a volume has files that aren't copies from the image. Times are Unix nanoseconds.
 bool has_written_files(const std::string& directory, int64_t pod_start, int64_t container_start);
 
-// Returns the image's agents::kDescribedFields.
+// Returns the image's containers::kDescribedFields.
 Result<boost::json::object> declared_by_image(const std::string& socket, const std::string& id);
 
 }  // namespace kubus::kubelet

@@ -10,8 +10,8 @@
 #include "agents/kubelet/volumes/quota.h"
 #include "agents/kubelet/volumes/views.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/pod_directories.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/containers/pod_directories.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/storage/pools.h"
@@ -42,7 +42,7 @@ std::vector<std::filesystem::path> views_in_use(const VolumeUsers& users) {
   std::vector<std::filesystem::path> out;
   for (const std::filesystem::path& pod : paths_in(users.state_dir + "/pods")) {
     if (!users.finished_pods.contains(pod.filename()))
-      std::ranges::copy(paths_in(pod / "volumes" / agents::kLocalVolumesDirectory),
+      std::ranges::copy(paths_in(pod / "volumes" / containers::kLocalVolumesDirectory),
                         std::back_inserter(out));
   }
   return out;
@@ -57,12 +57,12 @@ bool shows(const std::vector<std::filesystem::path>& views, const std::string& d
 
 std::vector<std::filesystem::path> own_directories(const std::string& state_dir) {
   std::vector<std::filesystem::path> out = paths_in(state_dir + "/volumes");
-  std::ranges::copy(paths_in(agents::PoolLayout(state_dir).volumes()), std::back_inserter(out));
+  std::ranges::copy(paths_in(pool::PoolLayout(state_dir).volumes()), std::back_inserter(out));
   return out;
 }
 
 bool has_view_of(const std::string& pod_dir, const std::string& directory) {
-  return shows(paths_in(pod_dir + "/volumes/" + agents::kLocalVolumesDirectory), directory);
+  return shows(paths_in(pod_dir + "/volumes/" + containers::kLocalVolumesDirectory), directory);
 }
 
 Status record_volume_use(const VolumeUsers& users) {
@@ -84,7 +84,7 @@ Result<int64_t> delete_volume_files(const VolumeUsers& users, const VolumeDeleti
   constexpr int64_t kSecondsForPodToEnd = 2;
   const bool pooled = storage::is_pool_path(deletion.directory);
   // The files of a pool that isn't mounted only seem to be gone.
-  if (pooled && agents::has_pool(users.state_dir)) {
+  if (pooled && pool::has_pool(users.state_dir)) {
     if (Status s = check_disk_of(users.state_dir, deletion.directory); !s) return s.error();
   }
   if (deletion.directory.empty() || !exists(deletion.directory)) return 0;
@@ -98,7 +98,7 @@ Result<int64_t> delete_volume_files(const VolumeUsers& users, const VolumeDeleti
   if (deletion.waiting_seconds > 0 && left > 0) return left;
   if (pooled && btrfs::is_subvolume(deletion.directory)) {
     Status deleted = btrfs::delete_subvolume(deletion.directory);
-    if (deleted) deleted = btrfs::sync(agents::pool_mount_point(users.state_dir));
+    if (deleted) deleted = btrfs::sync(pool::pool_mount_point(users.state_dir));
     return deleted ? Result<int64_t>(0) : deleted.error();
   }
   limit_size(deletion.directory, 0);

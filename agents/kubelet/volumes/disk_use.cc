@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/node/containers/pod_directories.h"
 #include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
@@ -18,7 +18,7 @@ constexpr int64_t kStatBlock = 512;  // the unit of st_blocks
 // mount point is inspected.
 bool is_foreign(const FTSENT& directory) {
   std::string_view name = directory.fts_name;
-  return name == agents::kCsiDirectory || name == agents::kNfsDirectory ||
+  return name == containers::kCsiDirectory || name == containers::kNfsDirectory ||
          is_mount_root(directory.fts_path);
 }
 

@@ -9,7 +9,7 @@
 #include <tuple>
 
 #include "services/common/host/node/disk_records.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/nodes/conditions.h"
@@ -42,13 +42,13 @@ bool was_filled_after(const std::string& directory, const std::string& record) {
 }
 
 Status check_pool_mounted(const std::string& state_dir) {
-  if (agents::is_pool_mounted(state_dir)) return {};
+  if (pool::is_pool_mounted(state_dir)) return {};
   const char* advice =
-      agents::has_pool(state_dir)
+      pool::has_pool(state_dir)
           ? "That is the node's pool; `kubus doctor` says what is wrong with it"
           : "The node has no pool; run `kubus up --pool SIZE` there, and restore the claim";
   return Error(Code::kInvalid, fmt::format("{}{}. {}", nodes::kDiskNotMounted,
-                                           agents::pool_mount_point(state_dir), advice));
+                                           pool::pool_mount_point(state_dir), advice));
 }
 
 }  // namespace
@@ -57,7 +57,7 @@ Status check_disk_of(const std::string& state_dir, const std::string& directory)
   std::error_code code;
   const fs::path real = fs::weakly_canonical(directory, code);
   if (code || !real.is_absolute()) return {};  // using the directory shows what is wrong
-  const std::string pool = fs::weakly_canonical(agents::pool_mount_point(state_dir), code);
+  const std::string pool = fs::weakly_canonical(pool::pool_mount_point(state_dir), code);
   if (!code && (real.string() + "/").starts_with(pool + "/")) return check_pool_mounted(state_dir);
   const auto records = agents::read_disk_records(state_dir);
   fs::path at = real;

@@ -17,7 +17,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/kinds/storage/directories.h"
@@ -46,8 +46,7 @@ Status clone_snapshot(const PersistentSource& source, const std::string& path) {
   };
   std::string_view name = *source.cloned_from;
   const std::string_view id = take_until(&name, '/');
-  const std::string snapshot =
-      agents::PoolLayout(source.state_dir).snapshots() + *source.cloned_from;
+  const std::string snapshot = pool::PoolLayout(source.state_dir).snapshots() + *source.cloned_from;
   if (is_name(id) && is_name(name) && btrfs::is_subvolume(snapshot))
     return btrfs::create_clone(snapshot, path, storage::quota_of_size(source.bytes));
   return Error(Code::kInvalid,
@@ -127,7 +126,7 @@ std::string own_directory(const std::string& state_dir, std::string_view name,
                           const std::string& local_path) {
   fs::path path = (fs::path(local_path) / "").lexically_normal().parent_path();
   if (storage::is_pool_path(path.native()))
-    return agents::PoolLayout(state_dir).volume(path.filename());
+    return pool::PoolLayout(state_dir).volume(path.filename());
   fs::path all = fs::path(state_dir) / "volumes", named = all / name;
   std::error_code code;
   // Earlier releases used this directory whatever the path was: it may hold the data.

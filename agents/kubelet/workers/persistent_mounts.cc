@@ -16,7 +16,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/node/containers/pod_directories.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/storage/pools.h"
@@ -234,18 +234,19 @@ void PersistentMounts::create_views(const Request& request, std::function<void(S
     if (is_nfs || source.kind == Kind::kOwn || source.kind == Kind::kLocal) {
       originals.push_back(source);
       paths.push_back(source.path);
-      views.push_back(volumes / (is_nfs ? agents::kNfsDirectory : agents::kLocalVolumesDirectory) /
+      views.push_back(volumes /
+                      (is_nfs ? containers::kNfsDirectory : containers::kLocalVolumesDirectory) /
                       name);
     }
     if (source.kind == Kind::kDevice)
-      report(show_device(source.path, devices / agents::kLocalVolumesDirectory / name));
+      report(show_device(source.path, devices / containers::kLocalVolumesDirectory / name));
   }
   for (const auto& [volume, found] : request.of_plugins) {
     if (!found || !is_block(found)) continue;
     // Agents follow the link in their container, which has the plugins' directory at the usual
     // path.
     std::string device = kUsualKubeletDir + target_path_of({request.pod, volume, {}, found, {}});
-    report(show_device(device, devices / agents::kCsiDirectory / found.name()));
+    report(show_device(device, devices / containers::kCsiDirectory / found.name()));
   }
   auto show_all = [originals, views] {
     Status out;
@@ -297,7 +298,7 @@ bool PersistentMounts::unmount(const std::string& uid) {
   pods_.erase(uid);
   claim_paths_.erase(uid);
   if (std::vector<int> mounts = unmount_persistent(mounts_dir(uid)); !mounts.empty()) {
-    (void)unmount_below(identity_.volumes_dir(uid) + "/" + agents::kNfsDirectory);
+    (void)unmount_below(identity_.volumes_dir(uid) + "/" + containers::kNfsDirectory);
     ports_.workers.run(
         bus::hanging_lane(uid), [mounts] { std::ranges::for_each(mounts, ::close); }, [] {});
   }

@@ -13,7 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/image/name.h"
 #include "services/common/host/image/sha256.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
@@ -34,7 +34,7 @@ Status pass_files_on(const std::string& socket, const std::string& from, const s
 
 // Returns the directory in which a layer waits for this container.
 std::string saved_layers(const Identity& node, const Object& pod, const std::string& container) {
-  const std::string_view replica = pod.annotation(agents::kReplica).value_or("");
+  const std::string_view replica = pod.annotation(containers::kReplica).value_or("");
   return node.state_dir + "/layers/" +
          agents::sha256(fmt::format("{} {} {}", pod.ns(), container, replica));
 }
@@ -48,7 +48,7 @@ Status take_saved_layer(const Identity& node, const std::string& directory, cons
 
 // Unlike volumes, layers don't keep a Pod from ending if the runtime can't give them.
 void save_layers(const Identity& node, const Object& pod, const ObservedPod& observed) {
-  if (pod.annotation(agents::kCarryLayers) != "true") return;
+  if (pod.annotation(containers::kCarryLayers) != "true") return;
   for (const ContainerStatus& run : observed.containers) {
     if (&run != observed.latest(run.name)) continue;
     if (auto files = ContainerFiles::find(node.runtime_socket, run.id))
@@ -58,7 +58,7 @@ void save_layers(const Identity& node, const Object& pod, const ObservedPod& obs
 
 Status save_carried_volumes(const Identity& node, const Object& pod, const ObservedPod& observed) {
   json::error_code code;
-  json::value wanted = json::parse(pod.annotation(agents::kCarryVolumes).value_or(""), code);
+  json::value wanted = json::parse(pod.annotation(containers::kCarryVolumes).value_or(""), code);
   for (const ContainerStatus& run : observed.containers) {
     if (&run != observed.latest(run.name) || object_in(wanted, run.name).empty()) continue;
     auto files = ContainerFiles::find(node.runtime_socket, run.id);
@@ -96,7 +96,7 @@ void PodWorkers::describe_image(const std::string& uid, const std::string& conta
     if (find(uid) == nullptr) return;
     ContainerMemory& memory = memory_of(uid, container);
     memory.resolved = true;
-    memory.reason = agents::kDescribedReason;
+    memory.reason = containers::kDescribedReason;
     memory.message = json::serialize(*description);
     settle(uid, container, {}, "");
   };
@@ -110,8 +110,9 @@ void PodWorkers::start_with_files(const std::string& uid, const Action& action) 
   auto observed = runtime_view_.of(uid);
   const Object pod = workers_[uid].pod.value_or(Object());
   const ContainerStatus* before = observed->previous(action.container);
-  if (pod.annotation(agents::kKeepContainerFiles) != "true" || pod.annotation(agents::kAttended) ||
-      !identity_.on_disk() || (before != nullptr && !ended(*before)))
+  if (pod.annotation(containers::kKeepContainerFiles) != "true" ||
+      pod.annotation(containers::kAttended) || !identity_.on_disk() ||
+      (before != nullptr && !ended(*before)))
     return start_container(uid, action);
   memory_of(uid, action.container).busy = true;
   auto result = std::make_shared<Status>();
@@ -137,7 +138,7 @@ void PodWorkers::remove_without_files(const std::string& uid, const Action& acti
   const Object pod = workers_[uid].pod.value_or(Object());
   const ContainerStatus* run = observed->run(action.id);
   const ContainerStatus* before = observed->previous(action.container);
-  if (!pod || pod.annotation(agents::kKeepContainerFiles) != "true" || !identity_.on_disk() ||
+  if (!pod || pod.annotation(containers::kKeepContainerFiles) != "true" || !identity_.on_disk() ||
       run == nullptr || run->state != ContainerState::kCreated || before == nullptr)
     return remove_container(uid, action);
   memory_of(uid, action.container).busy = true;
@@ -161,7 +162,7 @@ bool PodWorkers::carry_volumes(const std::string& uid, Worker& worker,
   if (!has_volumes_to_carry(worker) || !std::ranges::all_of(observed.containers, ended))
     return false;
   worker.carrying = Carrying::kBusy;
-  const bool is_slow = worker.carrier.annotation(agents::kCarryVolumes).has_value();
+  const bool is_slow = worker.carrier.annotation(containers::kCarryVolumes).has_value();
   auto result = std::make_shared<Status>();
   ports_.workers.run(
       bus::hanging_lane(is_slow ? "fill-volumes" : kContainerFilesLane),

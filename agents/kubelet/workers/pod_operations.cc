@@ -20,7 +20,7 @@
 #include "agents/kubelet/workers/pod_workers.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
@@ -306,8 +306,8 @@ Status PodWorkers::write_hosts(const std::string& uid) const {
   PodFacts facts = facts_of(uid);
   std::string text = hosts_text(*workers_.at(uid).pod, {facts.pod_ip, facts.second_pod_ip},
                                 identity_.dns, read_or_empty("/etc/hosts"));
-  text += host_lines(*workers_.at(uid).pod, agents::kNodeHostNames, facts.host_ip);
-  text += host_lines(*workers_.at(uid).pod, agents::kOwnHostNames, facts.pod_ip);
+  text += host_lines(*workers_.at(uid).pod, containers::kNodeHostNames, facts.host_ip);
+  text += host_lines(*workers_.at(uid).pod, containers::kOwnHostNames, facts.pod_ip);
   if (read_or_empty(path) == text) return {};
   return write_in_place(path, text, {.mode = 0644, .exact = true});
 }

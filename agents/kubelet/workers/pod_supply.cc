@@ -12,7 +12,7 @@
 #include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/volumes/volumes.h"
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "bus/ports/lanes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -68,9 +68,9 @@ std::map<std::string, std::string> placeholder_volumes(const Object& pod) {
   return out;
 }
 
-void remove_aside(const bus::Ports& ports, const std::string& dir) {
-  kit::run_aside(ports, bus::hanging_lane("trash").c_str(),
-                 [dir] { return remove_outside_mounts(dir); });
+void remove_in_background(const bus::Ports& ports, const std::string& dir) {
+  kit::run_in_background(ports, bus::hanging_lane("trash").c_str(),
+                         [dir] { return remove_outside_mounts(dir); });
 }
 
 void save_links(const std::string& path, const Environment& links) {
@@ -117,7 +117,7 @@ void PodSupply::start() {
   std::error_code code;
   if (identity_.on_disk()) {
     for (const auto& left : fs::directory_iterator(identity_.trash_dir(), code))
-      remove_aside(ports_, left.path());
+      remove_in_background(ports_, left.path());
   }
   refresh_timer_ = ports_.clock.after(kRefreshVolumesEvery, [this] { on_refresh_timeout(); });
 }
@@ -488,7 +488,7 @@ bool PodSupply::drop(const std::string& uid) {
   if (exists(empty_dirs) && unmount_below(empty_dirs) &&
       make_directories(identity_.trash_dir(), 0700) &&
       std::rename(empty_dirs.c_str(), trash.c_str()) == 0)
-    remove_aside(ports_, trash);
+    remove_in_background(ports_, trash);
   // What stays is reported when the Pod's directory is removed.
   (void)remove_volumes(identity_.volumes_dir(uid));
   (void)remove_outside_mounts(identity_.devices_dir(uid));

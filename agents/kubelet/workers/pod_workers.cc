@@ -16,7 +16,7 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -149,7 +149,7 @@ void PodWorkers::set(const Object& pod) {
   if (worker.pod && deletion_grace(pod) < deletion_grace(*worker.pod)) retry_stops(&worker.memory);
   if (worker.pod) retry_starts(*worker.pod, pod, &worker.memory);
   const bool carries =
-      pod.annotation(agents::kCarryVolumes) || pod.annotation(agents::kCarryLayers);
+      pod.annotation(containers::kCarryVolumes) || pod.annotation(containers::kCarryLayers);
   worker.carrier = carries ? pod : Object();
   admit(uid, worker, pod);
   retry_resizes(uid);

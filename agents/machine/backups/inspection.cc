@@ -57,7 +57,7 @@ std::string Inspection::problem() const {
   if (!lost_all_) return fmt::to_string(fmt::join(found_, "; "));
   return fmt::format(
       "{0} has lost all earlier backups, the last of them {1}. Is a share not mounted? If you have "
-      "removed them, run `kubus backup --verify {0}`",
+      "removed them, run `kubus backup verify {0}`",
       destination_.root(), ledger_.files.rbegin()->first);
 }
 

@@ -12,7 +12,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/net/bytestream/client.h"
 #include "services/history/kept/transient_volumes.h"
 
@@ -71,7 +71,7 @@ void add_image_volumes(Session& session, const std::vector<Object>& pods,
     });
   };
   const std::vector<kept::PodContainer> containers = sample_containers(pods);
-  auto answers = kept::transient_volumes(session, fetch, containers, agents::kListImageVolumes);
+  auto answers = kept::transient_volumes(session, fetch, containers, containers::kListImageVolumes);
   std::vector<std::string> names;
   for (size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i]) continue;

@@ -116,7 +116,7 @@ Result<std::string> find_saved_keys(const std::string& folder) {
       return std::filesystem::absolute(candidate, ignored).string();
   }
   return Error(Code::kNotFound, fmt::format("{} has no readable {}; --keys takes the folder of "
-                                            "`kubus backup --save-keys`, or a copy of pki/",
+                                            "`kubus backup save-keys`, or a copy of pki/",
                                             folder, kSecretsKeysFile));
 }
 

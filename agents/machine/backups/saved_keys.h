@@ -10,7 +10,7 @@ namespace kubus::machine {
 
 inline constexpr const char* kKeysNotSaved = "the present keys aren't saved";
 inline constexpr const char* kHowToSaveKeys =
-    "run `kubus backup --save-keys FOLDER`, and keep that folder off this machine and apart from "
+    "run `kubus backup save-keys FOLDER`, and keep that folder off this machine and apart from "
     "the backups";
 
 Result<bool> are_keys_saved(Session& session);

@@ -9,7 +9,7 @@
 #include "agents/machine/supervisor/stop_pods.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
-#include "services/common/host/node/standby_records.h"
+#include "services/common/host/node/pool/standby_records.h"
 
 namespace kubus::machine::commands {
 namespace verb_down {
@@ -19,7 +19,7 @@ namespace {
 // Claims with an automatic failover switch without the setting.
 bool may_move_pods(const ClusterConfig& c, const Layout& layout) {
   bool has_own_pods = !c.node.empty() && c.runtime_endpoint.empty();
-  bool has_work = c.move_pods_at_shutdown || agents::has_automatic_source(layout.kubelet());
+  bool has_work = c.move_pods_at_shutdown || pool::has_automatic_source(layout.kubelet());
   return has_own_pods && (c.joined() || (c.nodes_port != 0 && has_work));
 }
 

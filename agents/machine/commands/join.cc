@@ -25,7 +25,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/token/join.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -134,7 +134,7 @@ Status check_not_behind_nat(JoinRequest request, const SharedFiles& files,
                             const ClusterConfig& config) {
   boost::system::error_code code;
   boost::json::value theirs = boost::json::parse(files.at("config.json"), code);
-  if (text_in(theirs, "network") != agents::kWireguardNetwork) return {};
+  if (text_in(theirs, "network") != pod_network::kWireguardNetwork) return {};
   request.behind_nat.reset();
   auto behind_nat = machine::is_behind_nat(request, config);
   if (!behind_nat) return behind_nat.error();

@@ -7,7 +7,7 @@
 #include "agents/machine/join/range_keeper.h"
 #include "agents/machine/state/ranges.h"
 #include "bus/kit/requests.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 
 namespace kubus::machine::commands {
 namespace verb_range {
@@ -38,7 +38,7 @@ Status check_here(const ip::Range& range, const ClusterConfig& config, const Lay
 }
 
 Status write_list(Session& session, const Object& cluster, const std::string& list, bool dry_run) {
-  json::object annotations{{agents::kAddedRangesAnnotation, list}};
+  json::object annotations{{pod_network::kAddedRangesAnnotation, list}};
   json::object patch{{"metadata", {{"annotations", annotations}}}};
   wire::RequestT request = kit::merge_patch_request(cluster.key(), json::serialize(patch),
                                                     {.revision = cluster.revision()});
@@ -60,7 +60,7 @@ Status add(Session& session, const ClusterConfig& config, const std::vector<ip::
   // A store of an earlier release accepts any text, and ignores it.
   if (write_list(session, *cluster, "?", true))
     return Error(Code::kConflict, "the control plane can't add ranges; run `kubus upgrade` first");
-  std::string list(cluster->annotation(agents::kAddedRangesAnnotation).value_or(""));
+  std::string list(cluster->annotation(pod_network::kAddedRangesAnnotation).value_or(""));
   list.append(list.empty() ? "" : ",").append(ip::cidrs_of(ranges));
   return write_list(session, *cluster, list, false);
 }

@@ -21,7 +21,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/lib/token/join.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/ca_hash.h"
@@ -65,8 +65,8 @@ Status record_wireguard(Session& session, const ClusterConfig& config) {
   if (!uses_wireguard(config)) return {};
   auto cluster = get_cluster_namespace(session);
   if (!cluster) return cluster.error();
-  return cluster->annotation(agents::kPodNetworkAnnotation) ? Status()
-                                                            : record_network(session, true);
+  return cluster->annotation(pod_network::kPodNetworkAnnotation) ? Status()
+                                                                 : record_network(session, true);
 }
 
 // On a single machine nothing has to tie a Pod to its host paths. A claim does that by itself.

@@ -9,7 +9,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "services/common/host/node/kubelet_address.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/nodes/holder.h"
 
@@ -23,7 +23,7 @@ std::string refusal_file(const Layout& layout) {
 // Returns the time at which the controllers found the node's machine gone; "" if they haven't.
 std::string outage_of(const Object& node) {
   // A machine with a blocked tunnel counts as unreachable, although it runs.
-  const bool is_blocked = agents::is_tunnel_blocked(node);
+  const bool is_blocked = pod_network::is_tunnel_blocked(node);
   const auto* status = node.as<core::v1::Node>()->status();
   int64_t start = 0;
   for (const auto* condition : Elements(get(status, &core::v1::NodeStatus::conditions))) {

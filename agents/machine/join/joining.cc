@@ -14,7 +14,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
@@ -39,9 +39,9 @@ json::object credential(const ClusterConfig& config, const std::string& hash,
   json::object annotations{{token::kReleaseAnnotation, version()},
                            {token::kMayMoveAnnotation, "true"},
                            {bus::kKeysAnnotation, bus::keys_of(config.node, access.password)},
-                           {agents::kWireguardSupportAnnotation, wireguard_support(config)}};
-  if (uses_wireguard(config)) annotations[agents::kPodNetworkAnnotation] = config.network;
-  if (config.behind_nat) annotations[agents::kBehindNatAnnotation] = "true";
+                           {pod_network::kWireguardSupportAnnotation, wireguard_support(config)}};
+  if (uses_wireguard(config)) annotations[pod_network::kPodNetworkAnnotation] = config.network;
+  if (config.behind_nat) annotations[pod_network::kBehindNatAnnotation] = "true";
   return {{"apiVersion", "kubus.io/v1"},
           {"kind", "NodeCredential"},
           {"metadata", {{"name", config.node}, {"annotations", std::move(annotations)}}},
@@ -74,11 +74,12 @@ Result<FirstAnswer> create_behind_nat(const JoinRequest& request, const std::str
   for (int tries = 1;; ++tries) {
     unsigned random = parse_integer<unsigned>(random_password().substr(0, 8), 16).value_or(0);
     unsigned offset = random % kNetworks * kNetworks + 1 + random / kNetworks % kHosts;
-    next.address = ip::text_of(agents::tunnel_range().first + offset);
+    next.address = ip::text_of(pod_network::tunnel_range().first + offset);
     auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
                                 credential(next, hash, access));
     if (answer) *config = next;
-    if (answer || tries == kTries || !has_phrase(answer.error().message, agents::kAddressOfNode))
+    if (answer || tries == kTries ||
+        !has_phrase(answer.error().message, pod_network::kAddressOfNode))
       return answer;
   }
 }
@@ -90,7 +91,7 @@ Result<FirstAnswer> create_credential(const JoinRequest& request, const std::str
   if (*behind_nat) {
     auto answer = create_behind_nat(request, hash, access, config);
     if (answer || request.behind_nat || uses_wireguard(*config) ||
-        !answer.error().message.ends_with(agents::kUsesNoWireguard))
+        !answer.error().message.ends_with(pod_network::kUsesNoWireguard))
       return answer;
     std::printf(
         "  note       the cluster sees this machine at another address. Behind NAT, its Pods and\n"
@@ -165,8 +166,8 @@ Status write_access(const Layout& layout, const ClusterConfig& config, const Acc
 }  // namespace
 
 Result<bool> is_behind_nat(const JoinRequest& request, const ClusterConfig& config) {
-  auto answer =
-      request_first(request.server, request.ca_hash, request.token, agents::kClientAddressPath, {});
+  auto answer = request_first(request.server, request.ca_hash, request.token,
+                              pod_network::kClientAddressPath, {});
   if (answer) {
     return request.behind_nat.value_or(string_in(answer->object, "address") !=
                                        address_towards(request.server.host));
@@ -190,8 +191,9 @@ Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterCon
   const json::object& annotations = object_in(object_in(answer->object, "metadata"), "annotations");
   boost::system::error_code none;
   access.tickets = json::parse(text_in(annotations, bus::kTicketsAnnotation), none);
-  set_wireguard(text_in(annotations, agents::kPodNetworkAnnotation) == agents::kWireguardNetwork,
-                config);
+  set_wireguard(
+      text_in(annotations, pod_network::kPodNetworkAnnotation) == pod_network::kWireguardNetwork,
+      config);
   // Clients with several servers notice a dead connection within seconds. A change of the address
   // leaves one.
   if (config->behind_nat && access.bus.size() == 1)

@@ -11,9 +11,9 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/interface/interfaces.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/guest_network.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/guest_network.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 
 namespace kubus::machine {
 namespace {
@@ -46,7 +46,7 @@ std::vector<ip::Range> other_networks(const ClusterConfig& config, const Layout&
 }
 
 Status adopt_added_ranges(const Layout& layout, const Object& cluster) {
-  std::string ranges(cluster.annotation(agents::kAddedRangesAnnotation).value_or(""));
+  std::string ranges(cluster.annotation(pod_network::kAddedRangesAnnotation).value_or(""));
   if (!ip::parse_networks(ranges) || ranges == read_added_ranges(layout)) return {};
   if (Status s = write_added_ranges(layout, ranges); !s) return s;
   signal_supervisor(layout.lock(), SIGHUP);
@@ -64,8 +64,8 @@ void RangeKeeper::on_node(const Object& node) {
   Object before = std::exchange(node_, node);
   if (!node) return;
   if (!before || before.uid() != node.uid()) report_networks();
-  std::string announced(node.annotation(agents::kAddedRangesAnnotation).value_or(""));
-  announced.append(" ").append(node.annotation(agents::kPodNetworkAnnotation).value_or(""));
+  std::string announced(node.annotation(pod_network::kAddedRangesAnnotation).value_or(""));
+  announced.append(" ").append(node.annotation(pod_network::kPodNetworkAnnotation).value_or(""));
   if (std::exchange(announced_, announced) != announced) read_ranges();
 }
 
@@ -86,14 +86,14 @@ void RangeKeeper::report_networks() {
   report_timer_ = ports_.clock.after(kCheckNetworksEvery, [this] { report_networks(); });
   std::string networks = ip::cidrs_of(other_networks(config_, layout_));
   std::string support = wireguard_support(config_), obstacle = guest_network_lack(config_);
-  if (!node_ || (node_.annotation(agents::kNetworksAnnotation) == networks &&
-                 node_.annotation(agents::kGuestObstacleAnnotation).value_or("") == obstacle &&
-                 node_.annotation(agents::kWireguardSupportAnnotation) == support))
+  if (!node_ || (node_.annotation(pod_network::kNetworksAnnotation) == networks &&
+                 node_.annotation(pod_network::kGuestObstacleAnnotation).value_or("") == obstacle &&
+                 node_.annotation(pod_network::kWireguardSupportAnnotation) == support))
     return;
-  boost::json::object annotations{{agents::kNetworksAnnotation, networks},
-                                  {agents::kWireguardSupportAnnotation, support},
-                                  {agents::kGuestObstacleAnnotation, nullptr}};
-  if (!obstacle.empty()) annotations[agents::kGuestObstacleAnnotation] = obstacle;
+  boost::json::object annotations{{pod_network::kNetworksAnnotation, networks},
+                                  {pod_network::kWireguardSupportAnnotation, support},
+                                  {pod_network::kGuestObstacleAnnotation, nullptr}};
+  if (!obstacle.empty()) annotations[pod_network::kGuestObstacleAnnotation] = obstacle;
   boost::json::object patch{{"metadata", {{"annotations", annotations}}}};
   client_.merge_patch(node_.key(), boost::json::serialize(patch), {.return_object = false},
                       lifetime_.bind([this](const Result<Object>& answer) {

@@ -272,7 +272,7 @@ class RotationProcedure {
     if (s && !session_.run_for(kConnectionsEndWithin)) s = Error(Code::kTimeout, "interrupted");
     if (s) s = enter(kNone);
     if (!s) return s;
-    show_step(fmt::format("the old {} is dropped; restores need `kubus backup --save-keys` again",
+    show_step(fmt::format("the old {} is dropped; restores need `kubus backup save-keys` again",
                           key_.name));
     return {};
   }

@@ -30,8 +30,8 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/interface/interfaces.h"
-#include "services/common/host/node/dns_ports.h"
-#include "services/common/host/node/lease_ends.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
+#include "services/common/host/node/pool/lease_ends.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/memory_limit.h"
 #include "services/common/host/os/programs.h"
@@ -387,7 +387,7 @@ bool translates_ports(const ClusterConfig& c) {
 
 std::string dns_port_of(const ClusterConfig& c) {
   const bool keeps_port = !c.free_dns_port || !translates_ports(c);
-  return std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
+  return std::to_string(keeps_port ? pod_network::kDnsPort : pod_network::kOwnDnsPort);
 }
 
 void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
@@ -420,7 +420,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
       {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
        std::to_string(c.ingress_http_port), "--https-port", std::to_string(c.ingress_https_port),
        "--requests", layout.kubelet() + requests::kFolder, "--keep-log-mib",
-       std::to_string(c.keep_log_mib), "--leases", agents::lease_ends_file(layout.id())}));
+       std::to_string(c.keep_log_mib), "--leases", pool::lease_ends_file(layout.id())}));
   out->back().argv.insert(
       out->back().argv.end(),
       {"--internal", c.pod_cidr + "," + c.service_cidr + "," + read_added_ranges(layout)});

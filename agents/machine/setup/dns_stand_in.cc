@@ -14,7 +14,7 @@
 #include "agents/machine/setup/components.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/dns_ports.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 
@@ -30,7 +30,8 @@ struct StandIn {
 
 // The file outlasts a crash, after which another process may have that id.
 std::optional<StandIn> find_stand_in(const Layout& layout) {
-  const auto pid = leading_integer<pid_t>(read_or_empty(layout.dns() + agents::kDnsStandInFile));
+  const auto pid =
+      leading_integer<pid_t>(read_or_empty(layout.dns() + pod_network::kDnsStandInFile));
   const auto words = split(read_or_empty(fmt::format("/proc/{}/cmdline", pid)), '\0');
   const auto option = std::ranges::find(words, kStandInOption);
   if (words.end() - option < 2 || std::ranges::count(words, layout.dns()) == 0) return std::nullopt;
@@ -97,7 +98,7 @@ void await_dns_successor(const Layout& layout) {
 
 Status stop_dns_stand_in(const Layout& layout) {
   const auto running = find_stand_in(layout);
-  ::unlink((layout.dns() + agents::kDnsStandInFile).c_str());
+  ::unlink((layout.dns() + pod_network::kDnsStandInFile).c_str());
   return running ? stop_supervisor(running->pid) : Status();
 }
 

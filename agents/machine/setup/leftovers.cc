@@ -11,8 +11,8 @@
 #include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/trial.h"
-#include "services/common/host/node/pod_directories.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/containers/pod_directories.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -60,7 +60,7 @@ Status remove_wireguard(const ClusterConfig& config, const Layout& layout) {
 Status unmount_claims(const Layout& layout) {
   std::error_code code;
   for (const auto& pod : std::filesystem::directory_iterator(layout.kubelet() + "/pods", code)) {
-    std::string dir = pod.path() / "volumes" / agents::kLocalVolumesDirectory;
+    std::string dir = pod.path() / "volumes" / containers::kLocalVolumesDirectory;
     if (Status s = unmount_below(dir); !s) return s;
     // A backup agent would take an empty mount point for the volume.
     if (Status s = remove_outside_mounts(dir); !s) return s;
@@ -99,7 +99,7 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   // Containers end first, because they must not outlive their NetworkPolicies.
   Status containers = stop_containers(config, layout), network = remove_network(config, layout);
   if (containers) containers = remove_wireguard(config, layout);
-  if (containers) containers = unmount_below(agents::pool_mount_point(layout.kubelet()));
+  if (containers) containers = unmount_below(pool::pool_mount_point(layout.kubelet()));
   return network ? containers : network;
 }
 

@@ -8,7 +8,7 @@
 #include "agents/machine/state/usual_ports.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "services/common/host/interface/addresses.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -31,13 +31,13 @@ bool interface_has_port(const Layout& layout, uint16_t port) {
 }  // namespace
 
 bool uses_wireguard(const ClusterConfig& config) {
-  return config.network == agents::kWireguardNetwork;
+  return config.network == pod_network::kWireguardNetwork;
 }
 
 void set_wireguard(bool on, ClusterConfig* config) {
   if (on == uses_wireguard(*config)) return;
   if (on) {
-    config->plain_network = std::exchange(config->network, agents::kWireguardNetwork);
+    config->plain_network = std::exchange(config->network, pod_network::kWireguardNetwork);
   } else {
     config->network = std::exchange(config->plain_network, "") == "vxlan" ? "vxlan" : "auto";
   }
@@ -59,7 +59,7 @@ std::string wireguard_lack(const ClusterConfig& config) {
 
 std::string wireguard_support(const ClusterConfig& config) {
   std::string lack = wireguard_lack(config);
-  return lack.empty() ? agents::kHasWireguard : lack;
+  return lack.empty() ? pod_network::kHasWireguard : lack;
 }
 
 std::string guest_network_lack(const ClusterConfig& config) {
@@ -90,9 +90,9 @@ Status drop_tunnel_address(const Layout& layout) {
 }
 
 Status adopt_pod_network(const Layout& layout, const Object& cluster) {
-  auto wanted = cluster.annotation(agents::kPodNetworkAnnotation);
-  bool on = wanted == agents::kWireguardNetwork;
-  if (!on && wanted != agents::kPlainNetwork) return {};
+  auto wanted = cluster.annotation(pod_network::kPodNetworkAnnotation);
+  bool on = wanted == pod_network::kWireguardNetwork;
+  if (!on && wanted != pod_network::kPlainNetwork) return {};
   auto config = read_config(layout);
   if (!config) return config.error();
   // A restored backup can bring either of these; such a machine has no other way.

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "services/common/host/node/log_directories.h"
+#include "services/common/host/node/containers/log_directories.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
@@ -65,7 +65,7 @@ Status take_log_paths(const Layout& layout, const UsualPaths& paths) {
   std::string pods = paths.logs + "/pods";
   // Somebody who empties the directory also deletes the file that names its owner.
   auto is_own = [&](const auto& pod) { return exists(layout.kubelet() + "/pods/" + pod.first); };
-  auto found = agents::pod_log_directories(paths.logs);
+  auto found = containers::pod_log_directories(paths.logs);
   bool own = !found.empty() && std::ranges::all_of(found, is_own);
   if (!own && fs::exists(pods, code) && !fs::is_empty(pods, code))
     return Error(Code::kConflict, pods + " has the logs of another kubelet");
@@ -108,14 +108,14 @@ bool has_usual_logs(const Layout& layout, const UsualPaths& paths) {
 Status give_up_usual_paths(const Layout& layout, const UsualPaths& paths) {
   if (has_usual_kubelet(layout, paths)) ::unlink(paths.kubelet.c_str());
   if (!has_usual_logs(layout, paths)) return {};
-  for (const auto& [uid, dir] : agents::pod_log_directories(paths.logs)) {
+  for (const auto& [uid, dir] : containers::pod_log_directories(paths.logs)) {
     std::string pod = fmt::format("{}/pods/{}", layout.kubelet(), uid);
     if (!exists(pod)) continue;
     if (std::error_code code = move_logs_back(dir, pod + "/logs")) {
       return Error(Code::kInternal,
                    fmt::format("cannot move {} to {}/logs: {}", dir, pod, code.message()));
     }
-    agents::remove_pod_logs(paths.logs, dir);
+    containers::remove_pod_logs(paths.logs, dir);
   }
   ::unlink(owner_file(paths).c_str());
   for (const char* name : {"/pods", "/containers"}) ::rmdir((paths.logs + name).c_str());

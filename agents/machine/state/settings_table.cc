@@ -16,7 +16,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/host/node/guest_network.h"
+#include "services/common/host/node/pod_network/guest_network.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
@@ -716,7 +716,7 @@ Status check_node_name(const std::string& name) {
 
 Status check_settings(const ClusterConfig& c) {
   if (c.guests && c.network == "wireguard" && !c.joined())
-    return Error(Code::kBadRequest, agents::kGuestsExcludeWireguard);
+    return Error(Code::kBadRequest, pod_network::kGuestsExcludeWireguard);
   using settings_table::unless;
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");

@@ -177,7 +177,7 @@ std::string to_text(const Machines& machines) {
     if (machine.ipv6_pods && machine.ipv6_address) out += " " + ip::text_of(*machine.ipv6_address);
     out += "\n";
     if (machine.is_guest) out += name + " guest\n";
-    const agents::WireguardPeer& peer = machine.wireguard;
+    const pod_network::WireguardPeer& peer = machine.wireguard;
     if (peer.key.empty()) continue;
     out += name + " wireguard " + peer.key + " " + std::to_string(peer.port);
     for (const auto& address : {peer.tunnel_address, peer.local_address})
@@ -198,7 +198,7 @@ Machines machines_from(std::string_view text) {
     if (auto known = out.find(name); known != out.end() && address == "wireguard") {
       std::string key, port, tunnel, local;
       words >> key >> port >> tunnel >> local;
-      known->second.wireguard = agents::parse_wireguard_peer(key, port, tunnel, local);
+      known->second.wireguard = pod_network::parse_wireguard_peer(key, port, tunnel, local);
     }
     words >> first >> last >> ipv6_pods >> ipv6_address;
     auto a = ip::parse_address(address), f = ip::parse_address(first), l = ip::parse_address(last);

@@ -8,7 +8,7 @@
 
 #include "agents/network/routes/kernel.h"
 #include "schemas/lib/base/range_list.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 
 namespace kubus::network {
 
@@ -18,7 +18,7 @@ struct Machine {
   ip::Range pods;
   std::optional<ip::Range> ipv6_pods = {};
   std::optional<ip::Address> ipv6_address = {};
-  agents::WireguardPeer wireguard = {};
+  pod_network::WireguardPeer wireguard = {};
   bool is_guest = false;  // it has no tunnel, so its route is direct or missing
   friend bool operator==(const Machine&, const Machine&) = default;
 };

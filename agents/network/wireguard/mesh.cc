@@ -21,7 +21,7 @@ bool is_range_of_node(const Cluster& cluster, const ip::Range& range) {
 // Two machines behind one NAT reach each other at their local addresses. In different networks
 // the handshake fails, whoever has that address.
 std::string endpoint_of(const Cluster& cluster, const Machine& machine) {
-  const agents::WireguardPeer& peer = machine.wireguard;
+  const pod_network::WireguardPeer& peer = machine.wireguard;
   std::optional<ip::Address> address = machine.address;
   if (peer.tunnel_address)
     address = cluster.wireguard->tunnel_address ? peer.local_address : std::nullopt;
@@ -161,7 +161,7 @@ void Mesh::keep_in_touch(const DeviceState& state, Report* report) {
   }
   bool overdue = expects_answers_since_ && now - *expects_answers_since_ > kSilentAfter;
   blocked_ = all_silent == true && (blocked_ || overdue);
-  if (blocked_) report->unreached.insert(0, agents::kTunnelBlocked);
+  if (blocked_) report->unreached.insert(0, pod_network::kTunnelBlocked);
 }
 
 void Mesh::note(const Status& status, std::string* last) {

@@ -20,7 +20,7 @@ Peers peers_of(const Cluster& cluster, const Machines& machines);
 
 // What this machine publishes on its Node.
 struct Report {
-  agents::WireguardPeer peer = {};
+  pod_network::WireguardPeer peer = {};
   std::string unreached = {};
   friend bool operator==(const Report&, const Report&) = default;
 };

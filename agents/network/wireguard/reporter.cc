@@ -14,20 +14,21 @@ std::string patch_of(const Report& report) {
   auto set = [&](const char* key, const std::string& text) {
     annotations[key] = text.empty() ? boost::json::value() : boost::json::value(text);
   };
-  const agents::WireguardPeer& peer = report.peer;
-  set(agents::kWireguardKeyAnnotation, peer.key);
-  set(agents::kWireguardPortAnnotation, peer.port == 0 ? "" : std::to_string(peer.port));
-  set(agents::kTunnelAddressAnnotation,
+  const pod_network::WireguardPeer& peer = report.peer;
+  set(pod_network::kWireguardKeyAnnotation, peer.key);
+  set(pod_network::kWireguardPortAnnotation, peer.port == 0 ? "" : std::to_string(peer.port));
+  set(pod_network::kTunnelAddressAnnotation,
       peer.tunnel_address ? ip::text_of(*peer.tunnel_address) : "");
-  set(agents::kLocalAddressAnnotation, peer.local_address ? ip::text_of(*peer.local_address) : "");
-  set(agents::kUnreachedAnnotation, report.unreached);
+  set(pod_network::kLocalAddressAnnotation,
+      peer.local_address ? ip::text_of(*peer.local_address) : "");
+  set(pod_network::kUnreachedAnnotation, report.unreached);
   boost::json::object patch{{"metadata", {{"annotations", annotations}}}};
   return boost::json::serialize(patch);
 }
 
 }  // namespace
 
-void Reporter::set(const Report& wanted, const agents::WireguardPeer& published) {
+void Reporter::set(const Report& wanted, const pod_network::WireguardPeer& published) {
   due_ |= wanted != wanted_ || wanted.peer != published;
   wanted_ = wanted;
   send();

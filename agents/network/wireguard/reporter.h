@@ -20,7 +20,7 @@ class Reporter {
 
   // Patches the Node until it has `wanted`; an empty report removes the annotations. `published`:
   // what the Node is known to have.
-  void set(const Report& wanted, const agents::WireguardPeer& published);
+  void set(const Report& wanted, const pod_network::WireguardPeer& published);
 
  private:
   void send();

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "agents/proxy/nft/family.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 
 namespace kubus::proxy {
 namespace {
@@ -52,7 +52,7 @@ std::vector<Condition> wireguard_conditions(const ClusterTraffic& t, Hook hook) 
   constexpr int kFirstImagesPort = 10270, kLastImagesPort = 10299;
   const Condition tunnel{
       fmt::format("-i {} ", t.wireguard), fmt::format("iifname \"{}\" ", t.wireguard), {}};
-  const Condition behind_nat = tunnel + from(ip::cidr_of(agents::tunnel_range()));
+  const Condition behind_nat = tunnel + from(ip::cidr_of(pod_network::tunnel_range()));
   std::vector<Condition> out;
   if (hook == Hook::kForward) {
     for (const ip::Range& pods : t.pods.of(ip::Family::kV4))

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "schemas/lib/base/range_list.h"
-#include "services/common/host/node/dns_ports.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
 
 namespace kubus::proxy {
 
@@ -20,8 +20,8 @@ struct ClusterTraffic {
   bool ipvs = false;                 // NodePorts pass the hook "input" before they are translated
   std::set<ip::Address> peers = {};  // the other nodes
   bool firewalld_policies = false;   // they may be added to a locked firewalld, which reloads it
-  int dns_port = agents::kDnsPort;   // on which this node's DNS agent listens
-  std::string wireguard = {};        // its interface; "": the cluster doesn't use it
+  int dns_port = pod_network::kDnsPort;  // on which this node's DNS agent listens
+  std::string wireguard = {};            // its interface; "": the cluster doesn't use it
   uint16_t wireguard_port = 0;
   std::string tunnel_address = {};  // of this node, if it is behind NAT
 };

@@ -8,7 +8,7 @@
 #include "agents/proxy/nft/family.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/refusal_search.h"
+#include "services/common/host/node/refusals/refusal_search.h"
 
 namespace kubus::proxy {
 namespace {
@@ -124,7 +124,7 @@ std::string pod_nat_commands(const std::string& table, const ClusterTraffic& tra
 
 Complaints drop_refused(const std::function<Status(const std::vector<HostPort>&)>& dry_run,
                         std::vector<HostPort>* ports) {
-  using Search = agents::RefusalSearch<RefusedObject>;
+  using Search = refusals::RefusalSearch<RefusedObject>;
   std::set<RefusedObject> pods;
   for (const HostPort& p : *ports) pods.insert(p.owner);
   Search search({pods.begin(), pods.end()});

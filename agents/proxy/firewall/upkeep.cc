@@ -13,7 +13,7 @@
 #include "agents/proxy/nft/family.h"
 #include "agents/proxy/nft/localnet.h"
 #include "agents/proxy/nft/nftables.h"
-#include "services/common/host/node/refused_rules.h"
+#include "services/common/host/node/refusals/refused_rules.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
@@ -72,7 +72,7 @@ class Upkeep::Check {
     // A file is created first and written then, so they are read twice.
     if (std::exchange(results_modified_, modified) != modified) reads_left_ = 2;
     // Refused hostPorts are tried again.
-    if (reads_left_ == 0 && round_ % agents::kRefusalRepeatSeconds != 0) return pod_nat_;
+    if (reads_left_ == 0 && round_ % refusals::kRefusalRepeatSeconds != 0) return pod_nat_;
     if (reads_left_ > 0) --reads_left_;
     std::set<fs::path> files;
     for (fs::directory_iterator at(options.cni_results, code), end; at != end; at.increment(code)) {

@@ -33,11 +33,11 @@ bool needs_rules(const Object& pod) {
 
 }  // namespace
 
-agents::AddressedPods pods_in_copy(std::string_view copy) {
+pod_network::AddressedPods pods_in_copy(std::string_view copy) {
   size_t comment = copy.rfind(kPodsComment);
   if (comment == std::string_view::npos) return {};
-  return agents::decode_addressed_pods(copy.substr(comment + kPodsComment.size()))
-      .value_or(agents::AddressedPods());
+  return pod_network::decode_addressed_pods(copy.substr(comment + kPodsComment.size()))
+      .value_or(pod_network::AddressedPods());
 }
 
 Enforcer::Local::Local(Enforcer* owner, const std::string& node)
@@ -161,7 +161,7 @@ std::string Enforcer::next_commands(bool whole) {
   node_pods_ = node_pods;
   AddressHolders holders(pods_, recorded_, !by_namespace_.empty());
   std::vector<PolicyRules> before = std::exchange(current_, rules(holders));
-  agents::AddressedPods ruled_before = std::exchange(ruled_, holders.by_uid());
+  pod_network::AddressedPods ruled_before = std::exchange(ruled_, holders.by_uid());
   unreported_ = true;
   if (whole || before.empty()) return whole_tables(current_);
   for (size_t i = 0; i < current_.size(); ++i)
@@ -248,7 +248,7 @@ bool Enforcer::update_record() {
   local_->record_timer = ports_.clock.after(kReadRecordEvery, [this] {
     if (update_record()) arm_changed();
   });
-  agents::AddressedPods now = options_.recorded();
+  pod_network::AddressedPods now = options_.recorded();
   return std::exchange(recorded_, now) != now;
 }
 
@@ -325,7 +325,7 @@ void Enforcer::keep() const {
   if (!writer_.known()) return;  // the kernel may refuse these rules
   if (current_.empty()) return options_.keep("");
   options_.keep(whole_tables(current_) + std::string(kPodsComment) +
-                agents::encode_addressed_pods(ruled_) + "\n");
+                pod_network::encode_addressed_pods(ruled_) + "\n");
 }
 
 }  // namespace kubus::proxy

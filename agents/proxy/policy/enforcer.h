@@ -34,13 +34,13 @@ struct EnforcerOptions {
   std::function<void()> restore = {};
   // Returns the kubelet's record of addresses. Called at least once a second while there are
   // policies. May be empty.
-  std::function<agents::AddressedPods()> recorded = {};
+  std::function<pod_network::AddressedPods()> recorded = {};
   // Called with the Pods that the kernel's rules know, after they changed. May be empty.
-  std::function<void(const agents::AddressedPods&)> enforced = {};
+  std::function<void(const pod_network::AddressedPods&)> enforced = {};
 };
 
 // Returns the Pods that a copy from `keep` knows. Copies of earlier releases name none.
-agents::AddressedPods pods_in_copy(std::string_view copy);
+pod_network::AddressedPods pods_in_copy(std::string_view copy);
 
 class Enforcer {
  public:
@@ -91,7 +91,7 @@ class Enforcer {
   PoliciesByNamespace by_namespace_;
   std::unique_ptr<Local> local_;
   StoredPods pods_;
-  agents::AddressedPods recorded_;
+  pod_network::AddressedPods recorded_;
   std::set<std::string> dirty_;       // Pods
   std::set<std::string> dirty_sets_;  // AddressSets
   bool changed_ = false;              // anything else that the rules depend on
@@ -99,7 +99,7 @@ class Enforcer {
   bool unkept_addresses_ = false;
   std::optional<ip::Range> node_pods_;  // as in the kernel's table
   std::vector<PolicyRules> current_;    // the kernel's, for each family; empty: it has no table
-  agents::AddressedPods ruled_;         // the Pods that `current_` knows
+  pod_network::AddressedPods ruled_;    // the Pods that `current_` knows
   bool unreported_ = false;             // `current_` was built again since on_enforced()
   RuleWriter writer_;
 };

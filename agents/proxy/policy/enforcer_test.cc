@@ -45,7 +45,7 @@ struct EnforcerTest : ::testing::Test {
             .ipv6_pods = ipv6_pods,
             .keep = [this](std::string whole) { kept = std::move(whole); },
             .recorded = [this] { return recorded; },
-            .enforced = [this](const agents::AddressedPods& pods) { enforced = pods; }});
+            .enforced = [this](const pod_network::AddressedPods& pods) { enforced = pods; }});
     c.world.settle();
   }
   void pod(const std::string& name, const std::string& status, const std::string& node = "n1") {
@@ -72,7 +72,7 @@ struct EnforcerTest : ::testing::Test {
   std::string uid_of(const std::string& name) {
     return std::string(c.store.find(kit::testing::key("pods", "d", name)).uid());
   }
-  static agents::AddressedPod selected_at(const char* address) {
+  static pod_network::AddressedPod selected_at(const char* address) {
     return {{ip::parse_address(address).value()}, true};
   }
   bool last_has(const std::string& text) {
@@ -83,7 +83,7 @@ struct EnforcerTest : ::testing::Test {
   bus::Ports ports = c.host("proxy").ports();
   Recorder kernel{ports.clock};
   std::string kept;
-  agents::AddressedPods recorded, enforced;
+  pod_network::AddressedPods recorded, enforced;
   std::unique_ptr<Enforcer> enforcer;
 };
 
@@ -200,7 +200,7 @@ TEST_F(EnforcerTest, ReportsAndKeepsAPodOnceTheKernelHasItsRules) {
   EXPECT_EQ(kept.find("10.0.0.2"), std::string::npos) << "a boot couldn't load such a copy";
   kernel.refuse = 0;
   ASSERT_TRUE(c.world.run_until([&] { return !enforced.empty(); }, seconds(60)));
-  EXPECT_EQ(enforced, (agents::AddressedPods{{uid_of("a"), selected_at("10.0.0.2")}}));
+  EXPECT_EQ(enforced, (pod_network::AddressedPods{{uid_of("a"), selected_at("10.0.0.2")}}));
   EXPECT_EQ(pods_in_copy(kept), enforced);
   EXPECT_TRUE(pods_in_copy(kernel.written.back()).empty()) << "as in a copy of 0.3.0";
 }

@@ -2,7 +2,7 @@
 
 namespace kubus::proxy {
 
-AddressHolders::AddressHolders(const StoredPods& stored, const agents::AddressedPods& recorded,
+AddressHolders::AddressHolders(const StoredPods& stored, const pod_network::AddressedPods& recorded,
                                bool has_policies) {
   std::map<std::string_view, const StoredPod*> of_uid;
   for (const auto& [name, pod] : stored) {
@@ -34,8 +34,8 @@ std::vector<LocalPod> AddressHolders::pods(ip::Family family) const {
   return out;
 }
 
-agents::AddressedPods AddressHolders::by_uid() const {
-  agents::AddressedPods out;
+pod_network::AddressedPods AddressHolders::by_uid() const {
+  pod_network::AddressedPods out;
   for (const auto& [address, pod] : holders_) {
     out[pod.uid].addresses.push_back(address);
     out[pod.uid].selected = pod.isolation.is_selected();

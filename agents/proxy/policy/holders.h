@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "agents/proxy/policy/ruleset.h"
-#include "services/common/host/node/pod_addresses.h"
+#include "services/common/host/node/pod_network/pod_addresses.h"
 
 namespace kubus::proxy {
 
@@ -25,11 +25,11 @@ using StoredPods = std::map<std::string, StoredPod>;  // by "namespace/name"
 // record is closed. Without `has_policies`, that holds only for Pods that rules have restricted.
 class AddressHolders {
  public:
-  AddressHolders(const StoredPods& stored, const agents::AddressedPods& recorded,
+  AddressHolders(const StoredPods& stored, const pod_network::AddressedPods& recorded,
                  bool has_policies);
 
   std::vector<LocalPod> pods(ip::Family family) const;
-  agents::AddressedPods by_uid() const;
+  pod_network::AddressedPods by_uid() const;
 
  private:
   std::map<ip::Address, StoredPod> holders_;

@@ -12,9 +12,9 @@ std::string policy_table(const std::string& services_table) {
   return services_table + "-policy";
 }
 
-Status report_enforced(const std::string& file, const agents::AddressedPods& pods) {
+Status report_enforced(const std::string& file, const pod_network::AddressedPods& pods) {
   if (file.empty()) return {};
-  return write_atomically(file, agents::encode_addressed_pods(pods), {.mode = kSecretMode});
+  return write_atomically(file, pod_network::encode_addressed_pods(pods), {.mode = kSecretMode});
 }
 
 // Writes the copy unless the kernel has a table, and reports the Pods that the kernel knows then.
@@ -23,18 +23,19 @@ Status restore_policies(const PoliciesOptions& options) {
   bool present = bool(Nftables::run("list chain ip " + table + " forward\n"));
   if (present && exists(options.enforced_file)) return {};
   std::remove(options.enforced_file.c_str());
-  auto whole = agents::read_kept_file(options.state + agents::kKeptPoliciesFile,
-                                      agents::kMaxKeptPoliciesBytes);
+  auto whole = agents::read_kept_file(options.state + pod_network::kKeptPoliciesFile,
+                                      pod_network::kMaxKeptPoliciesBytes);
   if (!whole || !whole->starts_with(removal(table)))
     return report_enforced(options.enforced_file, {});
   if (Status s = present ? Status() : Nftables::run(*whole); !s) return s;
   return report_enforced(options.enforced_file, pods_in_copy(*whole));
 }
 
-agents::AddressedPods read_recorded(const std::string& kubelet_state) {
+pod_network::AddressedPods read_recorded(const std::string& kubelet_state) {
   if (kubelet_state.empty()) return {};
-  return agents::decode_addressed_pods(read_or_empty(kubelet_state + agents::kPodAddressesFile))
-      .value_or(agents::AddressedPods());
+  return pod_network::decode_addressed_pods(
+             read_or_empty(kubelet_state + pod_network::kPodAddressesFile))
+      .value_or(pod_network::AddressedPods());
 }
 
 }  // namespace
@@ -48,7 +49,7 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
     if (!s) ports.log.warn(s.error().message);
   };
   auto restore = [=] { warn(restore_policies(options)); };
-  auto keep = [this, file = options.state + agents::kKeptPoliciesFile](std::string whole) {
+  auto keep = [this, file = options.state + pod_network::kKeptPoliciesFile](std::string whole) {
     copies_.run(
         [file, whole = std::move(whole)] { return agents::write_synced_kept_file(file, whole); });
   };

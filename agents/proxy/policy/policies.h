@@ -21,7 +21,7 @@ struct PoliciesOptions {
   InternalRanges internal = {};
   std::string state;               // directory for a copy of the rules
   std::string kubelet_state = {};  // "" : only the store knows the addresses of Pods
-  std::string enforced_file = {};  // see agents::enforced_pods_file(); "" : none
+  std::string enforced_file = {};  // see pod_network::enforced_pods_file(); "" : none
 };
 
 class Policies {

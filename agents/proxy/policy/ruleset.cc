@@ -8,7 +8,7 @@
 
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/special_addresses.h"
-#include "services/common/host/node/dns_ports.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
 
 namespace kubus::proxy {
 namespace {
@@ -68,7 +68,7 @@ std::vector<std::string> beyond_pods(ip::Family family, const InternalRanges& in
   std::vector<std::string> out{
       // The DNS servers of some clouds are there.
       fmt::format("{} {} meta l4proto {{ tcp, udp }} th dport {} return", field, link_local,
-                  agents::kDnsPort),
+                  pod_network::kDnsPort),
       fmt::format("{} {} reject", field, link_local), fmt::format("{} != {} return", field, pods),
       // A node port, a host port or an external address.
       fmt::format("ct original {0} != {1} ct original {0} != {2} return", field, pods,
@@ -274,7 +274,7 @@ std::vector<std::string> input_rules(ip::Family family, const Surroundings& arou
       out.push_back(fmt::format("iifname \"{}\" {}drop", around.bridge, other));
     if (around.ipv6_pods.empty()) return out;
   } else if (!around.services.empty()) {
-    for (uint16_t port : {agents::kDnsPort, agents::kOwnDnsPort})
+    for (uint16_t port : {pod_network::kDnsPort, pod_network::kOwnDnsPort})
       out.push_back(fmt::format("ip daddr {} meta l4proto {{ tcp, udp }} th dport {} accept",
                                 around.services, port));
   }

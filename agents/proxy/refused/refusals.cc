@@ -5,7 +5,7 @@
 
 #include "agents/proxy/refused/report.h"
 #include "schemas/lib/object_meta.h"
-#include "services/common/host/node/refused_rules.h"
+#include "services/common/host/node/refusals/refused_rules.h"
 
 namespace kubus::proxy {
 namespace {
@@ -13,7 +13,7 @@ namespace {
 // An object that keeps changing takes no more than a fifth of the time.
 constexpr bus::Duration kMinSearchPause = std::chrono::seconds(1);
 constexpr int kPausePerSearchTime = 4;
-constexpr bus::Duration kSearchInterval = std::chrono::seconds(agents::kRefusalRepeatSeconds);
+constexpr bus::Duration kSearchInterval = std::chrono::seconds(refusals::kRefusalRepeatSeconds);
 
 }  // namespace
 

@@ -14,7 +14,7 @@
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
-#include "services/common/host/node/refusal_search.h"
+#include "services/common/host/node/refusals/refusal_search.h"
 
 namespace kubus::proxy {
 
@@ -45,7 +45,7 @@ class Refusals {
   void on_change(const std::string& key);
 
  private:
-  using Search = agents::RefusalSearch<std::string>;
+  using Search = refusals::RefusalSearch<std::string>;
 
   void search_in(bus::Duration delay);
   void try_next();

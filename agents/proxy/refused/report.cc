@@ -7,14 +7,14 @@
 
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/refused_rules.h"
+#include "services/common/host/node/refusals/refused_rules.h"
 
 namespace kubus::proxy {
 namespace {
 
 ObjectKey refusal_key(const std::string& node, const RefusedObject& about) {
   return {&schema::builtin_kind("", "events"), about.key.ns,
-          agents::refusal_event_name(node, about.uid)};
+          refusals::refusal_event_name(node, about.uid)};
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ void report_refusal(bus::Clock& clock, kit::Client& client, const std::string& n
                                          {"name", about.key.name},
                                          {"uid", about.uid}}},
                {"type", "Warning"},
-               {"reason", agents::kRulesRefused},
+               {"reason", refusals::kRulesRefused},
                {"message", message},
                {"source", object{{"component", "proxy"}, {"host", node}}},
                {"count", 1},

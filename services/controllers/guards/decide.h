@@ -17,7 +17,7 @@ struct Decision {
   int64_t next_round = 0;            // of a Guard that goes on
   std::string because = {};          // why it reverts, in more detail than the status has
   std::set<ObjectKey> failing = {};  // the workloads of a bad verdict
-  std::set<ObjectKey> only = {};     // as in SparingInput
+  std::set<ObjectKey> only = {};     // as in ExemptionInput
 };
 
 struct Circumstances {

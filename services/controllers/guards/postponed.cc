@@ -8,7 +8,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "services/common/kinds/guards/guards.h"
-#include "services/controllers/guards/sparing.h"
+#include "services/controllers/guards/exemptions.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/references/references.h"
 #include "services/history/undo/later_work.h"
@@ -22,7 +22,7 @@ using verdict::key_of_change;
 
 // Whether `later`, a version of the same object, may take the command's `change` back.
 bool overrules(const kit::EventView& change, const kit::EventView& later) {
-  if (!inquiry::is_authored(later) || inquiry::is_marking(later) ||
+  if (!inquiry::is_authored(later) || undo::is_marking(later) ||
       guards::guard_behind(text_of(later->actor()), text_of(later->source())))
     return false;
   return text_of(change->manager()) == guards::kPruneManager ||

@@ -4,7 +4,7 @@
 
 #include "bus/kit/requests.h"
 #include "services/common/kinds/guards/guards.h"
-#include "services/controllers/guards/sparing.h"
+#include "services/controllers/guards/exemptions.h"
 #include "services/controllers/guards/text.h"
 #include "services/history/diagnosis/pod_template.h"
 #include "services/history/diagnosis/source_view.h"
@@ -13,7 +13,7 @@
 namespace kubus::controllers::guard {
 namespace {
 
-using inquiry::UndoStep;
+using undo::UndoStep;
 using verdict::can_restart;
 using verdict::is_admission_kind;
 
@@ -42,8 +42,8 @@ class Reversion {
       : order_(order), stored_(*stored), status_(order.decision.status) {}
 
   Status run() {
-    auto plan = inquiry::plan_undo_of(stored_.writer, changes_to_undo(),
-                                      std::bind_front(&Reversion::review, this));
+    auto plan = undo::plan_undo_of(stored_.writer, changes_to_undo(),
+                                   std::bind_front(&Reversion::review, this));
     if (!plan) return plan.error();
     bool patches_refuse = edited_reviewers_refuse(*plan);
     std::vector<UndoStep> steps = std::exchange(plan->steps, {});
@@ -67,7 +67,7 @@ class Reversion {
       if (stage == 2) {
         if (Status s = add_restarts(&restarts, &plan->steps); !s) return s;
       }
-      inquiry::UndoCompanion status;
+      undo::UndoCompanion status;
       status.operation = [&](bool ends) {
         report(plan->steps, ends && stage == last, true);
         return stored_.operation_for(status_);
@@ -77,7 +77,7 @@ class Reversion {
         stored_.revision = revision;
         stored_.guard.status = status_;
       };
-      if (Status s = inquiry::execute_undo_once(stored_.writer, &*plan, status); !s) return s;
+      if (Status s = undo::execute_undo_once(stored_.writer, &*plan, status); !s) return s;
     }
     for (const auto& [key, uid] : stuck)
       (void)stored_.writer.call(kit::delete_request(key, std::nullopt, {.uid = uid}));
@@ -116,20 +116,20 @@ class Reversion {
   Status review(std::vector<UndoStep>* steps) {
     auto dependents = order_.dependents();
     if (!dependents) return dependents.error();
-    return spare({stored_.writer, stored_.cluster, stored_.guard.key, order_.command.changes,
-                  order_.command.watched, *std::move(dependents), order_.succession,
-                  order_.decision.only, status_.reason == Reason::kNotConfirmed, revertible()},
-                 steps);
+    return exempt({stored_.writer, stored_.cluster, stored_.guard.key, order_.command.changes,
+                   order_.command.watched, *std::move(dependents), order_.succession,
+                   order_.decision.only, status_.reason == Reason::kNotConfirmed, revertible()},
+                  steps);
   }
 
   // Returns whether the revert is refused while the reviewers that the command has edited stay.
-  bool edited_reviewers_refuse(inquiry::UndoPlan plan) {
+  bool edited_reviewers_refuse(undo::UndoPlan plan) {
     auto edits = [](const UndoStep& step) {
       return revert_stage(step, true) < revert_stage(step, false);
     };
     if (std::ranges::none_of(plan.steps, edits)) return false;
     auto actions = std::ranges::count_if(plan.steps, has_action);
-    return !inquiry::dry_run_undo(stored_.writer, &plan) ||
+    return !undo::dry_run_undo(stored_.writer, &plan) ||
            std::ranges::count_if(plan.steps, has_action) < actions;
   }
 
@@ -147,7 +147,7 @@ class Reversion {
       if (!can_restart(*entry.first.kind) || std::ranges::none_of(steps, returns)) continue;
       Object workload = view.find(entry.first).value_or(Object());
       if (!workload || !diagnosis::keeps_failing_pods(workload)) continue;
-      const releases::Standing now = releases::standing_of(view, workload);
+      const releases::ObjectState now = releases::object_state_of(view, workload);
       const releases::Rollout& rollout = order_.facts.subjects.at(entry.first).rollout;
       const bool keeps_bad_pods = now.progress.hold == rollouts::Hold::kOnDelete &&
                                   order_.decision.failing.contains(entry.first);
@@ -209,7 +209,7 @@ class Reversion {
       Entry entry = stored_.guard.entry_for(step.key, step.revision, step.note);
       auto change = std::ranges::find(changes, step.key, verdict::key_of_change);
       if (change != changes.end()) entry.revision = change->revision();
-      if (entry.name.empty() && !is_sparing_note(entry.note))
+      if (entry.name.empty() && !is_exemption_note(entry.note))
         entry.note = text::undo_hint(stored_.guard);
       add_entry(std::move(entry), &status_.left);
     }

@@ -7,11 +7,11 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/interface/machine_watch.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/dns_ports.h"
 #include "services/common/host/node/endpoints.h"
-#include "services/common/host/node/guest_network.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/dns_ports.h"
+#include "services/common/host/node/pod_network/guest_network.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/nodes/control_plane.h"
@@ -33,8 +33,8 @@ bool is_of_dns(const Object& slice) {
 
 // Simulated nodes report no networks.
 bool serves_dns(const Object& node) {
-  return !guests::is_guest(node) && node.annotation(agents::kNetworksAnnotation) &&
-         !node.annotation(agents::kGuestObstacleAnnotation) &&
+  return !guests::is_guest(node) && node.annotation(pod_network::kNetworksAnnotation) &&
+         !node.annotation(pod_network::kGuestObstacleAnnotation) &&
          nodelifecycle::condition_of(node, "Ready") == "True" &&
          !nodelifecycle::is_unreachable(node) && !nodelifecycle::is_leaving(node);
 }
@@ -42,9 +42,9 @@ bool serves_dns(const Object& node) {
 json::object slice_with(const json::array& endpoints) {
   json::object labels{{kServiceLabel, "kube-dns"},
                       {"endpointslice.kubernetes.io/managed-by", "guests.kubus.io"}};
-  json::object udp{{"name", "dns"}, {"protocol", "UDP"}, {"port", agents::kOwnDnsPort}};
-  json::object tcp{{"name", "dns-tcp"}, {"protocol", "TCP"}, {"port", agents::kOwnDnsPort}};
-  return {{"metadata", json::object{{"name", agents::kGuestDnsSlice}, {"labels", labels}}},
+  json::object udp{{"name", "dns"}, {"protocol", "UDP"}, {"port", pod_network::kOwnDnsPort}};
+  json::object tcp{{"name", "dns-tcp"}, {"protocol", "TCP"}, {"port", pod_network::kOwnDnsPort}};
+  return {{"metadata", json::object{{"name", pod_network::kGuestDnsSlice}, {"labels", labels}}},
           {"addressType", "IPv4"},
           {"endpoints", endpoints},
           {"ports", json::array{udp, tcp}}};
@@ -83,7 +83,7 @@ class GuestNetwork : public Controller {
         obstacle = "no node of Kubus is ready to answer its DNS questions";
       report(pass, node, obstacle);
     }
-    Object slice = slices_.find("kube-system", agents::kGuestDnsSlice);
+    Object slice = slices_.find("kube-system", pod_network::kGuestDnsSlice);
     if (!has_guests_ || servers.empty()) {
       if (slice) pass.remove(slice.key(), slice.uid());
     } else if (!slice) {
@@ -99,7 +99,7 @@ class GuestNetwork : public Controller {
     const auto& all = slices_.all();
     for (auto at = all.lower_bound(std::pair(std::string("kube-system"), std::string()));
          at != all.end() && at->first.first == "kube-system"; ++at) {
-      if (is_of_dns(at->second) && !agents::is_guest_dns_slice(at->second))
+      if (is_of_dns(at->second) && !pod_network::is_guest_dns_slice(at->second))
         others.push_back(at->second);
     }
     return !agents::endpoints_of_port(others, "dns", "UDP", ip::Family::kV4).usable().empty();
@@ -112,7 +112,7 @@ class GuestNetwork : public Controller {
     std::vector<std::string_view> members;
     for (const auto& [key, node] : nodes_.all()) {
       // Such a node would give up its own DNS for these endpoints.
-      if (agents::predates_guests(node)) return {};
+      if (pod_network::predates_guests(node)) return {};
       if (node.label(control_plane::kRole)) members.push_back(node.name());
       auto pods = agents::pod_range_of(node, ip::Family::kV4);
       if (!pods || !serves_dns(node) || out.size() == kMaxServers) continue;
@@ -130,7 +130,7 @@ class GuestNetwork : public Controller {
   }
 
   std::string obstacle_to(const Object& guest) const {
-    auto address = agents::internal_address_of(guest, ip::Family::kV4);
+    auto address = pod_network::internal_address_of(guest, ip::Family::kV4);
     if (!address) {
       const Object invitation = invitations_.find("", guest.name());
       if (!invitation) return "";
@@ -138,7 +138,7 @@ class GuestNetwork : public Controller {
              invitation.field("spec.address").value_or("");
     }
     for (const auto& [key, node] : nodes_.all()) {
-      if (std::string found = agents::obstacle_to_guest(node, *address); !found.empty())
+      if (std::string found = pod_network::obstacle_to_guest(node, *address); !found.empty())
         return found;
     }
     return "";
@@ -146,11 +146,11 @@ class GuestNetwork : public Controller {
 
   void report(kit::Pass& pass, const Object& guest, const std::string& obstacle) {
     const auto* known = diagnosis::condition_in(guest.as<core::v1::Node>()->status(),
-                                                agents::kPodNetworkIncomplete, "True");
+                                                pod_network::kPodNetworkIncomplete, "True");
     if (obstacle == (known != nullptr ? text_of(known->message()) : "")) return;
     auto change =
         nodelifecycle::with_patch({!obstacle.empty(), "NodesChecked", obstacle, ""}, guest,
-                                  agents::kPodNetworkIncomplete, clock_.wall_seconds());
+                                  pod_network::kPodNetworkIncomplete, clock_.wall_seconds());
     pass.merge_patch(guest.key(), change.status_patch, "status", guest.uid(), guest.revision());
   }
 

@@ -12,7 +12,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/kubelet_address.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/kinds/nodes/shutdown.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/controllers/values.h"
@@ -119,7 +119,7 @@ std::vector<TaintKey> wanted_taints(const Object& node, bool unschedulable, bool
   if (ready != "Unknown" && condition_of(node, kMachineDead) == "True")
     out.push_back({kUnreachable, kNoSchedule});
   for (const Pressure& p : kPressures) {
-    bool blocked = p.condition == "NetworkUnavailable" && agents::is_tunnel_blocked(node);
+    bool blocked = p.condition == "NetworkUnavailable" && pod_network::is_tunnel_blocked(node);
     if (blocked || condition_of(node, p.condition) == "True") out.push_back({p.taint, kNoSchedule});
   }
   // Controllers of 0.3.0 remove this taint too, and spec.unschedulable stays the administrator's.
@@ -181,10 +181,11 @@ Reachability::Facts facts_of(const Object& node) {
   KubeletAddress kubelet = kubelet_address(*node.as<core::v1::Node>());
   // Until a machine behind NAT has published its key, no other has a route to its address.
   auto address = ip::parse_address(kubelet.address);
-  bool in_tunnel_range = address && agents::tunnel_range().contains(*address);
-  bool awaits_route = in_tunnel_range &&
-                      node.annotation(agents::kPodNetworkAnnotation) == agents::kWireguardNetwork &&
-                      !node.annotation(agents::kWireguardKeyAnnotation);
+  bool in_tunnel_range = address && pod_network::tunnel_range().contains(*address);
+  bool awaits_route =
+      in_tunnel_range &&
+      node.annotation(pod_network::kPodNetworkAnnotation) == pod_network::kWireguardNetwork &&
+      !node.annotation(pod_network::kWireguardKeyAnnotation);
   return {.target = {awaits_route ? "" : kubelet.address, kubelet.port},
           .marked = is_unreachable(node),
           .given_up = condition_of(node, "Ready") == "Unknown",
@@ -213,7 +214,7 @@ ReachChange with_patch(ReachChange out, const Object& node, std::string_view typ
 std::optional<ReachChange> reach_change(const Object& node, Reach verdict, bool stopped,
                                         int64_t now) {
   // Its heartbeats don't take the tunnel, and so prove nothing about its Pods.
-  bool blocked = verdict != Reach::kUnreachable && agents::is_tunnel_blocked(node);
+  bool blocked = verdict != Reach::kUnreachable && pod_network::is_tunnel_blocked(node);
   bool unreachable = blocked || verdict == Reach::kUnreachable;
   bool was_blocked = why_unreachable(node) == kBlockedReason;
   if (blocked == was_blocked &&

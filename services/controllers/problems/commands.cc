@@ -7,7 +7,7 @@
 #include <ranges>
 
 #include "schemas/core/v1/pod_generated.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/cron/failed_run.h"
 #include "services/common/kinds/releases/releases.h"
 #include "services/common/kinds/subscriptions/problems.h"
@@ -52,7 +52,7 @@ void read_containers(const PodStatus* status, PodCourse* out) {
     all_run = all_run && running != nullptr;
     out->running_since = std::max(out->running_since, started);
     if (end == nullptr || end->finished_at().value_or(0) <= out->began) continue;
-    if (text_of(end->reason()) != agents::kStoppedReason) {
+    if (text_of(end->reason()) != containers::kStoppedReason) {
       out->stage = Stage::kFailing;
     } else if (running != nullptr) {
       out->began = started;

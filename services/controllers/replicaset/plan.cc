@@ -6,7 +6,7 @@
 #include "schemas/core/v1/replication_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/owners.h"
@@ -92,10 +92,10 @@ class Planner {
     plan_.remove = std::move(rejections.outdated);
   }
 
-  bool has_numbers() const { return template_has(agents::kReplica); }
+  bool has_numbers() const { return template_has(containers::kReplica); }
 
   static int number_of(const Object& pod) {
-    return leading_integer<int>(pod.annotation(agents::kReplica).value_or(""));
+    return leading_integer<int>(pod.annotation(containers::kReplica).value_or(""));
   }
 
   // Returns how many Pods get a number. A Pod that is terminating still writes to its replica's

@@ -26,7 +26,7 @@ struct Observed {
 struct Plan {
   std::vector<Object> remove;
   int create = 0;
-  std::vector<int> numbers;         // of the new Pods, if the template has agents::kReplica
+  std::vector<int> numbers;         // of the new Pods, if the template has containers::kReplica
   std::vector<Object> replace;      // the stranded Pods that the last of the new ones replace
   std::string status_patch;         // "" : the status is current
   bool urgent = false;              // others wait for what the patch reports

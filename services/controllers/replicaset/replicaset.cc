@@ -3,7 +3,7 @@
 #include "services/controllers/replicaset/replicaset.h"
 
 #include "bus/kit/reconciler.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/pod_owners.h"
@@ -93,7 +93,7 @@ void ReplicaSets::act(kit::Pass& pass, const Object& set, const Plan& plan) {
             plan.replace[left].name();
       }
       if (i < plan.numbers.size()) {
-        make_object(make_object(pod, "metadata"), "annotations")[agents::kReplica] =
+        make_object(make_object(pod, "metadata"), "annotations")[containers::kReplica] =
             std::to_string(plan.numbers[i]);
       }
       return pod;

@@ -39,7 +39,7 @@ std::vector<std::string> released_paths(const kit::EventView& event) {
 
 Effect effect_of(const kit::EventView& event) {
   if (event->type() == wire::EventType::Added) return Effect::kCreates;
-  if (inquiry::deletes(event)) return Effect::kDeletes;
+  if (undo::deletes(event)) return Effect::kDeletes;
   auto marks_pods = [](const std::string& path) {
     return path.starts_with("spec.template.metadata");
   };
@@ -109,14 +109,14 @@ bool may_be_released(const kit::EventView& event) {
   return !by_operator && tool != releases::Tool::kUndo && !releases::is_helm_record(event) &&
          text_of(event->subresource()).empty() &&
          !guards::guard_behind(text_of(event->actor()), text_of(event->source())) &&
-         !text_of(event->request_id()).contains(kit::kAsideGroupPrefix) &&
-         (event->type() != wire::EventType::Modified || inquiry::deletes(event) ||
+         !text_of(event->request_id()).contains(kit::kNoUndoGroupPrefix) &&
+         (event->type() != wire::EventType::Modified || undo::deletes(event) ||
           !released_paths(event).empty());
 }
 
 std::optional<Change> change_of(const kit::EventView& event) {
   if (!may_be_released(event)) return std::nullopt;
-  const boost::json::object metadata = object_in(inquiry::object_or_metadata(event), "metadata");
+  const boost::json::object metadata = object_in(undo::object_or_metadata(event), "metadata");
   const boost::json::object& annotations = object_in(metadata, "annotations");
   if (!array_in(metadata, "ownerReferences").empty() || annotations.contains("helm.sh/hook") ||
       annotations.contains("argocd.argoproj.io/hook"))

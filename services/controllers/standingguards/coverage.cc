@@ -71,7 +71,7 @@ class CoverageReader {
     const Revision before(rollout.revision.value() - 1);
     const auto last = inquiry::versions_of(writer_, input, {.limit = 1, .to = before});
     if (!last) return is_hidden(last.error()) ? Result(none) : last.error();
-    if (last->empty() || rollout.time_ns - last->front()->time() > inquiry::kMaxSlowPauseNs)
+    if (last->empty() || rollout.time_ns - last->front()->time() > undo::kMaxSlowPauseNs)
       return none;
     const std::optional<Change> change = change_of(last->front());
     if (!change || change->author != rollout.author || change->effect != Change::Effect::kEdits)

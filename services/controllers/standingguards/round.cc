@@ -138,7 +138,7 @@ class StandingRound {
     if (change.run_by.empty()) return std::nullopt;
     const auto all = inquiry::read_objects(writer_, {&snapshots::kind(), key_.ns, {}}, "", "", {});
     for (const Object& one : all ? *all : std::vector<Object>()) {
-      if (inquiry::precedes_request(one, change.command))
+      if (undo::precedes_request(one, change.command))
         return std::string(one.annotation(snapshots::kBeforeCommand).value());
     }
     return std::nullopt;

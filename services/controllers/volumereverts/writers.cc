@@ -169,7 +169,7 @@ class Search {
     for (const Object& job : all("batch", "jobs")) {
       const OwnerRef owner = controller_of(job);
       if ((is_named("Job", job.name()) || is_named(owner.kind, owner.name)) &&
-          !inquiry::has_finished(job.kind(), codec::to_value(job.kind(), job.bytes())))
+          !undo::has_finished(job.kind(), codec::to_value(job.kind(), job.bytes())))
         out_.ending.push_back(job);
     }
     return {};

@@ -24,31 +24,31 @@ Result<uint64_t> revision_to_undo(const Question& q) {
   if (a.has("revision")) return a.number("revision");
   if (!a.flag("last")) return bad_parameter("revision", "required, unless \"last\" is true");
   if (!a.has("kind") && !a.has("name"))
-    return inquiry::last_change_by_person_in(q.source, a.text("namespace"));
+    return undo::last_change_by_person_in(q.source, a.text("namespace"));
   auto key = a.object();
   if (!key) return key.error();
-  return inquiry::last_change_by_person(q.source, *key);
+  return undo::last_change_by_person(q.source, *key);
 }
 
-Result<inquiry::UndoPlan> asked_plan(const Question& q) {
+Result<undo::UndoPlan> asked_plan(const Question& q) {
   const Arguments& a = q.arguments;
   if (!a.has("by")) {
     if (a.has("since") || a.has("until"))
       return bad_parameter("by", "required with \"since\" and \"until\"");
     auto revision = revision_to_undo(q);
     if (!revision) return revision.error();
-    return inquiry::plan_undo(q.source, *revision);
+    return undo::plan_undo(q.source, *revision);
   }
   if (Status s = a.refuse_with("by", {"revision", "last", "kind", "name"}); !s) return s.error();
   if (!a.has("since")) return bad_parameter("since", "required with \"by\"");
-  auto changes = inquiry::changes_by(
+  auto changes = undo::changes_by(
       q.source, {a.text("by"), a.text("namespace"), a.point("since"), a.point("until")}, q.notes);
   if (!changes) return changes.error();
-  return inquiry::plan_undo_all(q.source, *std::move(changes));
+  return undo::plan_undo_all(q.source, *std::move(changes));
 }
 
-std::string selection_of(const inquiry::UndoPlan& plan) {
-  if (plan.scope != inquiry::UndoScope::kAuthor) return fmt::format("revision {}", plan.revision);
+std::string selection_of(const undo::UndoPlan& plan) {
+  if (plan.scope != undo::UndoScope::kAuthor) return fmt::format("revision {}", plan.revision);
   return fmt::format("that author's changes since {} until {}",
                      plan.request.front().revision().value() - 1, plan.revision);
 }
@@ -122,7 +122,7 @@ Answer answer_undo(const Question& q) {
   if (!plan) return plan.error();
   bool dry_run = q.arguments.flag("dryRun");
   Status done =
-      dry_run ? inquiry::dry_run_undo(q.source, &*plan) : inquiry::execute_undo(q.source, &*plan);
+      dry_run ? undo::dry_run_undo(q.source, &*plan) : undo::execute_undo(q.source, &*plan);
   if (!done && plan->undone_at) {
     // `last` would now undo this part.
     return Error(done.error().code,
@@ -131,11 +131,11 @@ Answer answer_undo(const Question& q) {
   }
   if (!done && !(dry_run && plan->conflicts)) return done.error();
   if (!dry_run) {
-    done = inquiry::check_complete(
-        *plan, inquiry::has_steps(*plan) ? "only a part was undone" : "nothing was undone");
+    done = undo::check_complete(
+        *plan, undo::has_steps(*plan) ? "only a part was undone" : "nothing was undone");
     if (!done) return done.error();
   }
-  boost::json::object out = inquiry::undo_json(*plan);
+  boost::json::object out = undo::undo_json(*plan);
   out["dryRun"] = dry_run;
   return out;
 }

@@ -8,7 +8,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/numbers.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/requests.h"
@@ -383,7 +383,7 @@ class Watcher final : public Watch,
   }
 
   void write_event(SharedEvent& event, WatchEventType type) {
-    if (for_flannel_) return write_object_event(type, agents::flannel_part_of(event.object()));
+    if (for_flannel_) return write_object_event(type, pod_network::flannel_part_of(event.object()));
     if (custom_ && !custom_->can_bypass(event.object())) {
       const wire::Event& e = event.event().event();
       bool modified = e.type() == wire::EventType::Modified;

@@ -11,7 +11,7 @@
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/guest_network.h"
+#include "services/common/host/node/pod_network/guest_network.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/backups/consistency.h"
@@ -257,7 +257,7 @@ Verdict check_node(View& view, const Object& node) {
   if (const auto* c = condition_in(status, "MachineUnreachable", "True"))
     return found(Reason::kNodeLost, "The machine doesn't answer, so Services avoid its Pods", c);
   // A wrong address also keeps a guest from becoming ready, and this report names it.
-  if (const auto* c = condition_in(status, agents::kPodNetworkIncomplete, "True")) {
+  if (const auto* c = condition_in(status, pod_network::kPodNetworkIncomplete, "True")) {
     Finding out = found(Reason::kNodeNotReady, "The guest's Pods may not reach others, or DNS", c);
     if (view.moment().lasted(out.start, kOrderSeconds)) return out;
   }

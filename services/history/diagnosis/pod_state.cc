@@ -4,7 +4,7 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/phrases.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
 
@@ -59,7 +59,7 @@ class PodReader {
       } else if (moment_.lasted(*deadline, kDeletionSeconds)) {
         read_deletion(*deadline);
       }
-    } else if (pod_.annotation(agents::kAttended) == "true") {
+    } else if (pod_.annotation(containers::kAttended) == "true") {
       out_.live = phase != "Failed" && phase != "Succeeded";
     } else if (phase == "Failed") {
       read_failure();
@@ -211,7 +211,7 @@ class PodReader {
     std::string_view reason = text_of(waiting.reason());
     std::string message = string_of(waiting.message());
     if (reason == "CrashLoopBackOff" || reason == "RestartingAllContainers" ||
-        reason == agents::kStoppedReason)
+        reason == containers::kStoppedReason)
       return;
     int64_t since = unready_since();
     auto after = [&](int64_t seconds, Reason found) {
@@ -244,7 +244,7 @@ class PodReader {
     const auto* current = get(c.state(), &ContainerState::terminated);
     const auto* end = current ? current : get(c.last_state(), &ContainerState::terminated);
     if (!end || (current && current->exit_code().value_or(0) == 0 && !restarts_always(c))) return;
-    if (text_of(end->reason()) == agents::kStoppedReason) return;
+    if (text_of(end->reason()) == containers::kStoppedReason) return;
     int64_t ended = end->finished_at().value_or(began_);
     int64_t ran = std::max<int64_t>(0, ended - end->started_at().value_or(ended));
     bool memory = text_of(end->reason()) == "OOMKilled";

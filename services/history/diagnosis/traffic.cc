@@ -11,8 +11,8 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
-#include "services/common/host/node/pod_options.h"
-#include "services/common/host/node/refused_rules.h"
+#include "services/common/host/node/containers/pod_options.h"
+#include "services/common/host/node/refusals/refused_rules.h"
 #include "services/common/kinds/acme/tls_entries.h"
 #include "services/history/diagnosis/backends.h"
 #include "services/history/diagnosis/checks.h"
@@ -179,7 +179,7 @@ View::Objects workloads_behind(View& view, const Object& service) {
 
 Verdict check_rules(View& view, const Object& subject) {
   // A proxy that has ended deletes no Event.
-  constexpr int64_t kValidSeconds = 5 * agents::kRefusalRepeatSeconds / 2;
+  constexpr int64_t kValidSeconds = 5 * refusals::kRefusalRepeatSeconds / 2;
   // Other views than the controller's would need a list of Events for each subject.
   if (dynamic_cast<Indexes*>(&view) == nullptr) {
     Object problem = view.find(problem_key(subject.key())).value_or(Object());
@@ -188,7 +188,7 @@ Verdict check_rules(View& view, const Object& subject) {
   Verdict out;
   for (const Object& object : view.warnings(subject)) {
     const auto* event = object.as<core::v1::Event>();
-    if (text_of(event->reason()) != agents::kRulesRefused) continue;
+    if (text_of(event->reason()) != refusals::kRulesRefused) continue;
     // The node's clock may be off, so only the difference of its times counts.
     int64_t since = creation_of(object);
     int64_t lasted = event->last_timestamp().value_or(0) - event->first_timestamp().value_or(0);
@@ -209,7 +209,7 @@ Verdict check_service(View& view, const Object& service, bool consequences) {
   if (!spec || Elements(spec->selector()).empty() || text_of(spec->type()) == "ExternalName")
     return {};
   // It only holds an address, also while its Compose service is down.
-  if (service.annotation(agents::kAllPorts) == "true") return {};
+  if (service.annotation(containers::kAllPorts) == "true") return {};
   auto slices = view.slices(service);
   if (!slices) return {};
   int64_t since = last_write_of(service);

@@ -47,7 +47,7 @@ class Drawing {
         finding_(diagnosis::diagnose(view_, family.workload)) {}
 
   std::vector<ObjectKey> draw(json::object* out) && {
-    box("workload", key_, standing_of(view_, family_.workload));
+    box("workload", key_, summary_of(view_, family_.workload));
     if (key_.kind->builtin_name() != "Node") add_surroundings();
     (*out)["boxes"] = std::move(boxes_);
     (*out)["edges"] = std::move(edges_);
@@ -69,27 +69,27 @@ class Drawing {
       fold(role, *rest.begin()->kind, rest.size(), {Health::kUnknown, "Not shown", ""}, role);
   }
 
-  void add(std::string_view role, const std::string& id, const Standing& standing,
+  void add(std::string_view role, const std::string& id, const HealthSummary& summary,
            json::object box) {
     box["id"] = id;
     box["role"] = role;
-    box["health"] = name_of(standing.health);
-    box["state"] = standing.state;
-    if (!standing.detail.empty()) box["detail"] = standing.detail;
+    box["health"] = name_of(summary.health);
+    box["state"] = summary.state;
+    if (!summary.detail.empty()) box["detail"] = summary.detail;
     boxes_.push_back(std::move(box));
   }
 
-  void box(std::string_view role, const ObjectKey& key, const Standing& standing) {
-    if (drawn_.insert(key).second) add(role, key.str(), standing, outline::shown(key));
+  void box(std::string_view role, const ObjectKey& key, const HealthSummary& summary) {
+    if (drawn_.insert(key).second) add(role, key.str(), summary, outline::shown(key));
   }
 
   // Adds a box for `count` objects and returns its id.
   std::string fold(std::string_view role, const schema::KindInfo& kind, size_t count,
-                   const Standing& standing, std::string_view group) {
+                   const HealthSummary& summary, std::string_view group) {
     json::object out = outline::shown(ObjectKey{&kind, kind.namespaced ? key_.ns : "", ""});
     out["count"] = count;
-    std::string id = fmt::format("more/{}/{}", group, name_of(standing.health));
-    add(role, id, standing, std::move(out));
+    std::string id = fmt::format("more/{}/{}", group, name_of(summary.health));
+    add(role, id, summary, std::move(out));
     return id;
   }
 
@@ -110,20 +110,20 @@ class Drawing {
     }
     read.insert(key);
     auto object = view_.find(key);
-    Standing standing = !object    ? Standing{Health::kUnknown, "Not visible", ""}
-                        : *object  ? standing_of(view_, *object)
-                        : optional ? Standing{Health::kStopped, "Absent, optional", ""}
-                                   : Standing{Health::kMissing, "Doesn't exist", ""};
+    HealthSummary summary = !object    ? HealthSummary{Health::kUnknown, "Not visible", ""}
+                            : *object  ? summary_of(view_, *object)
+                            : optional ? HealthSummary{Health::kStopped, "Absent, optional", ""}
+                                       : HealthSummary{Health::kMissing, "Doesn't exist", ""};
     if (finding_ && finding_->missing == key && !finding_->missing_key.empty()) {
-      standing = {Health::kProblem, "Key missing", finding_->message};
+      summary = {Health::kProblem, "Key missing", finding_->message};
     } else if (finding_ && finding_->missing == key && !object) {
-      standing = {Health::kMissing, "Doesn't exist", ""};
+      summary = {Health::kMissing, "Doesn't exist", ""};
     }
-    if (standing.health > Health::kProblem && ++counts_[role] > kMaxOfRole) {
+    if (summary.health > Health::kProblem && ++counts_[role] > kMaxOfRole) {
       beyond_[role].insert(key);
       return false;
     }
-    box(role, key, standing);
+    box(role, key, summary);
     if (object && role != "node" && role != "volume") around_.push_back(key);
     return true;
   }
@@ -166,7 +166,7 @@ class Drawing {
           outline::condition_of(set).desired == 0)
         continue;
       if (++drawn > most) continue;
-      box("set", set.key(), standing_of(view_, set));
+      box("set", set.key(), summary_of(view_, set));
       if (!is_job) boxes_.back().as_object()["number"] = rollout_number(set);
       edge(key_.str(), set.key().str());
       add_pods(set.key().str(), owned[set.uid()]);
@@ -181,14 +181,14 @@ class Drawing {
   // Draws a few Pods of each health, and one box for the others. `pods`: sorted by health.
   void add_pods(const std::string& owner, const std::vector<const Member*>& pods) {
     for (size_t begin = 0, end = 0; begin < pods.size(); begin = end) {
-      const Standing& first = pods[begin]->standing;
+      const HealthSummary& first = pods[begin]->summary;
       bool alike = true;
-      for (; end < pods.size() && pods[end]->standing.health == first.health; ++end)
-        alike = alike && pods[end]->standing.state == first.state;
+      for (; end < pods.size() && pods[end]->summary.health == first.health; ++end)
+        alike = alike && pods[end]->summary.state == first.state;
       size_t few = first.health == Health::kProblem ? 3 : 2;
       bool all = family_.pods.size() <= kMaxUnfoldedPods || end - begin <= few + 1;
       for (size_t i = begin; i < (all ? end : begin + few); ++i) {
-        box("pod", pods[i]->pod.key(), pods[i]->standing);
+        box("pod", pods[i]->pod.key(), pods[i]->summary);
         edge(owner, pods[i]->pod.key().str());
         add_places(pods[i]->pod);
       }

@@ -68,7 +68,7 @@ void add_members(diagnosis::View& view, const Object& workload,
     // name, which with the length gives the order of a StatefulSet's numbers.
     int64_t order =
         numbered ? static_cast<int64_t>(pod.name().size()) : diagnosis::creation_of(pod);
-    family->pods.push_back({pod, pod_standing(pod, view.moment()), owner, order});
+    family->pods.push_back({pod, pod_summary(pod, view.moment()), owner, order});
   }
 }
 
@@ -79,7 +79,7 @@ void add_pods_of_node(const Context& context, Family* family) {
   family->pods_known = pods.ok();
   if (!pods) return context.reader.fail(pods.error());
   for (const Object& pod : *pods)
-    family->pods.push_back({pod, pod_standing(pod, context.view.moment()), ""});
+    family->pods.push_back({pod, pod_summary(pod, context.view.moment()), ""});
 }
 
 Family family_of(const Context& context, const Object& workload) {
@@ -91,7 +91,7 @@ Family family_of(const Context& context, const Object& workload) {
   } else if (kind == "Node") {
     add_pods_of_node(context, &out);
   } else if (kind == "Pod") {
-    out.pods.push_back({workload, pod_standing(workload, view.moment()), ""});
+    out.pods.push_back({workload, pod_summary(workload, view.moment()), ""});
   } else if (kind == "CronJob") {
     out.sets = view.dependents(workload, schema::builtin_kind("batch", "Job"));
     std::ranges::sort(out.sets, std::greater(), [](const Object& job) {
@@ -113,7 +113,7 @@ Family family_of(const Context& context, const Object& workload) {
     if (denied->kind == set_kind) out.pods_known = false;
   }
   std::ranges::stable_sort(
-      out.pods, {}, [](const Member& one) { return std::pair(one.standing.health, one.order); });
+      out.pods, {}, [](const Member& one) { return std::pair(one.summary.health, one.order); });
   return out;
 }
 

@@ -16,7 +16,7 @@ namespace kubus::graph {
 enum class Health : uint8_t { kMissing, kProblem, kProgressing, kHealthy, kStopped, kUnknown };
 std::string_view name_of(Health health);
 
-struct Standing {
+struct HealthSummary {
   Health health = Health::kHealthy;
   std::string state;   // a few words: "Crashing", "2 of 3 ready"
   std::string detail;  // may have text of objects
@@ -24,7 +24,7 @@ struct Standing {
 
 struct Member {
   Object pod;
-  Standing standing;
+  HealthSummary summary;
   std::string_view owner;  // its controller's uid
   int64_t order = 0;       // among Pods of the same health
 };
@@ -43,11 +43,11 @@ struct Context {
   diagnosis::SourceView& view;
 };
 
-// ---- standing.cc ----
-Standing standing_of(const diagnosis::Finding& finding);
-Standing pod_standing(const Object& pod, diagnosis::Moment& moment);
+// ---- health.cc ----
+HealthSummary summary_of(const diagnosis::Finding& finding);
+HealthSummary pod_summary(const Object& pod, diagnosis::Moment& moment);
 // Of any other object: its finding, or else what its status reports.
-Standing standing_of(diagnosis::View& view, const Object& object);
+HealthSummary summary_of(diagnosis::View& view, const Object& object);
 
 // ---- boxes.cc ----
 // Adds `boxes` and `edges`. Returns the Services, routes and inputs that the reader may read.

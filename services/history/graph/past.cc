@@ -89,7 +89,7 @@ std::pair<size_t, size_t> pods_of(const Family& family, const Object& version) {
              : !version.name().ends_with(one.pod.label("controller-revision-hash").value_or("/")))
       continue;
     ++out.first;
-    out.second += one.standing.health == Health::kHealthy ? 1 : 0;
+    out.second += one.summary.health == Health::kHealthy ? 1 : 0;
   }
   return out;
 }

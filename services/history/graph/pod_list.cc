@@ -71,8 +71,8 @@ json::object listed_pod(const Member& member) {
   return {{"name", pod.name()},
           {"namespace", pod.ns()},
           {"uid", pod.uid()},
-          {"health", name_of(member.standing.health)},
-          {"state", member.standing.state},
+          {"health", name_of(member.summary.health)},
+          {"state", member.summary.state},
           {"ended", phase == "Succeeded" || phase == "Failed"},
           {"node", text_in(spec, "nodeName")},
           {"created", codec::format_time(diagnosis::creation_of(pod))},
@@ -117,8 +117,8 @@ Status check_sort(std::string_view sort) {
 json::object pod_list_of(const Family& family, const Query& query) {
   json::object out{{"total", family.pods.size()}};
   for (Health health : {Health::kProblem, Health::kProgressing, Health::kHealthy, Health::kStopped})
-    out[name_of(health)] = std::ranges::count(
-        family.pods, health, [](const Member& one) { return one.standing.health; });
+    out[name_of(health)] = std::ranges::count(family.pods, health,
+                                              [](const Member& one) { return one.summary.health; });
   std::vector<const Member*> pods = in_order(family.pods, query.sort);
   json::array& items = out["items"].emplace_array();
   for (size_t i = query.offset; i < pods.size() && items.size() < query.limit; ++i)

@@ -9,7 +9,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/releases/compose_names.h"
 #include "services/history/inquiry/commit.h"
@@ -202,8 +202,8 @@ std::string own_field_name(std::string_view path) {
   if (path.ends_with("].secret.secretName") || path.ends_with("].configMap.name"))
     return "a mounted file";
   const std::string_view name = last_name_of(path), container = name.substr(name.find('/') + 1);
-  if (name == agents::stop_annotation(container)) return "a stop or start";
-  if (name == agents::restart_annotation(container) || name == kRestartedAt) return "a restart";
+  if (name == containers::stop_annotation(container)) return "a stop or start";
+  if (name == containers::restart_annotation(container) || name == kRestartedAt) return "a restart";
   return field_name(path);
 }
 
@@ -211,9 +211,9 @@ std::string own_phrase(const FieldChange& change) {
   const std::string was = text_of_side(change.before), is = text_of_side(change.after);
   const std::string_view name = last_name_of(change.path);
   const std::string_view container = name.substr(name.find('/') + 1);
-  if (change.path == annotation_path(agents::stop_annotation(container)) && was != is)
+  if (change.path == annotation_path(containers::stop_annotation(container)) && was != is)
     return fmt::format("{} the container {}", is == "true" ? "stopped" : "started", container);
-  if (change.path == annotation_path(agents::restart_annotation(container)) && !is.empty())
+  if (change.path == annotation_path(containers::restart_annotation(container)) && !is.empty())
     return fmt::format("restarted the container {}", container);
   if (name == kRestartedAt && !is.empty()) return "a restart";
   if (change.path.ends_with("env[name=KUBUS_BACKEND_HOSTS].value") && !was.empty() && !is.empty())
@@ -236,10 +236,11 @@ void drop_companions(std::vector<FieldChange>* changes) {
   for (const FieldChange& change : *changes) {
     const std::string_view name = last_name_of(change.path);
     const std::string_view container = name.substr(name.find('/') + 1);
-    const bool is_stop = name == agents::stop_annotation(container);
-    if (is_stop) companions.push_back(agents::restart_annotation(container));
-    if (is_stop || name == agents::restart_annotation(container))
-      companions.insert(companions.end(), {agents::kStopSeconds, agents::kKeepContainerFiles});
+    const bool is_stop = name == containers::stop_annotation(container);
+    if (is_stop) companions.push_back(containers::restart_annotation(container));
+    if (is_stop || name == containers::restart_annotation(container))
+      companions.insert(companions.end(),
+                        {containers::kStopSeconds, containers::kKeepContainerFiles});
   }
   for (const std::string& annotation : companions) {
     const std::string path = annotation_path(annotation);
@@ -256,13 +257,13 @@ bool is_internal(const kit::EventView& event) {
   // A label doesn't hide what somebody does to such an object by hand.
   const std::string_view group = kit::group_of(text_of(event->request_id()));
   const bool by_kubus = author_of(event) == Author::kSystem ||
-                        group.contains(kit::kAsideGroupPrefix) ||
+                        group.contains(kit::kNoUndoGroupPrefix) ||
                         group.contains(kit::kSlowGroupPrefix);
   const auto object = by_kubus ? object_or_metadata_of(event) : std::nullopt;
   if (!object) return false;
   if (resource == "pods") {
     return object->label(names::kServiceLabel) == names::kDescriberLabel ||
-           strings_of(event->changed()) == std::vector{annotation_path(agents::kCarryLayers)};
+           strings_of(event->changed()) == std::vector{annotation_path(containers::kCarryLayers)};
   }
   const bool is_record = object->name().starts_with(names::kImagesRecordPrefix) ||
                          object->name().starts_with(names::kOriginRecordPrefix);

@@ -17,7 +17,7 @@ struct PodContainer {
 // Whether files were written, by the volume's path in the container.
 using TransientVolumes = std::map<std::string, bool>;
 
-// Returns an answer for each container. `question`: agents::kListImageVolumes or
+// Returns an answer for each container. `question`: containers::kListImageVolumes or
 // kCheckTransientVolumes. kMethodNotAllowed: the node has an earlier release, or no containerd.
 std::vector<Result<TransientVolumes>> transient_volumes(inquiry::Source& source, const Fetch& fetch,
                                                         const std::vector<PodContainer>& containers,

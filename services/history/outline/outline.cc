@@ -13,7 +13,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -48,7 +48,7 @@ bool is_owned(const Object& object) {
 bool is_part(const Object& object) {
   return !diagnosis::controller_uid(object).empty() ||
          (object.kind().builtin_name() == "Pod" &&
-          object.annotation(agents::kDescribeImages) == "true");
+          object.annotation(containers::kDescribeImages) == "true");
 }
 
 // Users can write Problems too, with texts of any length.

@@ -36,8 +36,8 @@ ObjectName name_of_key(const ObjectKey& key) {
   return {key.kind->api_version(), key.kind->kind, key.ns, key.name};
 }
 
-Operation operation_of_step(const inquiry::UndoStep& step) {
-  using enum inquiry::UndoStep::Action;
+Operation operation_of_step(const undo::UndoStep& step) {
+  using enum undo::UndoStep::Action;
   Operation op;
   op.verb = step.action == kCreate  ? Operation::Verb::kCreate
             : step.action == kPatch ? Operation::Verb::kPatch
@@ -140,20 +140,20 @@ class Planning {
   }
 
   Status resolve_undo() {
-    auto undo = inquiry::plan_undo(source_, question_.revision);
+    auto undo = undo::plan_undo(source_, question_.revision);
     if (!undo) return undo.error();
     if (!undo->conflicts && !exported_) {
-      Status tried = inquiry::dry_run_undo(source_, &*undo);
+      Status tried = undo::dry_run_undo(source_, &*undo);
       if (!tried && !undo->conflicts) return refuse({}, tried.error());
     }
     question_.type = Question::Type::kOperations;
-    for (const inquiry::UndoStep& step : undo->steps) {
+    for (const undo::UndoStep& step : undo->steps) {
       if (!step.conflicts.empty()) {
         own_.refusals.push_back(
             {name_of_key(step.key),
              fmt::format("these fields were changed since: {}", fmt::join(step.conflicts, ", "))});
       }
-      if (step.action != inquiry::UndoStep::Action::kNothing)
+      if (step.action != undo::UndoStep::Action::kNothing)
         question_.operations.push_back(operation_of_step(step));
       if (step.lost) note_lost(step);
     }
@@ -164,7 +164,7 @@ class Planning {
     return check_limits(question_.operations.size(), 0);
   }
 
-  void note_lost(const inquiry::UndoStep& step) {
+  void note_lost(const undo::UndoStep& step) {
     Consequence& lost = own_.consequences.emplace_back();
     lost.type = "UndoIncomplete";
     lost.level = Consequence::Level::kWarning;

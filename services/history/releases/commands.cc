@@ -21,7 +21,7 @@ namespace {
 namespace json = boost::json;
 
 json::object metadata_of(const kit::EventView& change) {
-  return object_in(inquiry::object_or_metadata(change), "metadata");
+  return object_in(undo::object_or_metadata(change), "metadata");
 }
 
 // When a tool applies an object, relative to the ordinary objects of a release.
@@ -43,13 +43,12 @@ bool continues(const Command& command, const kit::EventView& change) {
   Hook next = hook_of(change), last = hook_of(command.changes.back());
   if (next.before && !next.after && !last.before) return false;
   int64_t pause = change->time() - command.changes.back()->time();
-  if (pause > (last.before || next.after ? inquiry::kMaxSlowPauseNs : inquiry::kMaxPauseNs))
-    return false;
-  if (inquiry::deletes(change) && (next.before || next.after)) return true;
+  if (pause > (last.before || next.after ? undo::kMaxSlowPauseNs : undo::kMaxPauseNs)) return false;
+  if (undo::deletes(change) && (next.before || next.after)) return true;
   // A command writes each object once.
   return std::ranges::none_of(command.changes, [&](const kit::EventView& earlier) {
     return text_of(earlier->uid()) == text_of(change->uid()) ||
-           (!inquiry::deletes(earlier) && object_of(earlier) == object_of(change));
+           (!undo::deletes(earlier) && object_of(earlier) == object_of(change));
   });
 }
 
@@ -101,7 +100,7 @@ class Grouping {
   void add_guard_write(const ObjectKey& guard, const kit::EventView& write) {
     Command* command = latest([&](const Command& one) { return one.guard == guard; });
     // The Guard's creation isn't visible if the Guard is in another namespace.
-    auto reverted = inquiry::undone_by(write);
+    auto reverted = undo::undone_by(write);
     if (command == nullptr && reverted) {
       command = latest([&](const Command& one) {
         return !one.guard && one.changes.back()->revision() >= reverted->first &&
@@ -116,11 +115,11 @@ class Grouping {
 
   void add_marked(Tool tool, const kit::EventView& change) {
     std::string_view id = text_of(change->request_id());
-    if (inquiry::is_push(change) || (tool != Tool::kCompose && !run_of(change).empty()))
+    if (undo::is_push(change) || (tool != Tool::kCompose && !run_of(change).empty()))
       return preparations_.push_back(change);
-    if (id.find(kit::kAsideGroupPrefix) != id.npos) return;
+    if (id.find(kit::kNoUndoGroupPrefix) != id.npos) return;
     Command* command = latest(
-        [&](const Command& one) { return inquiry::continues_command(one.changes.back(), change); });
+        [&](const Command& one) { return undo::continues_command(one.changes.back(), change); });
     if (command == nullptr) command = &commands_.emplace_back(Command{tool});
     command->changes.push_back(change);
     if (change.builtin_resource() == "guards") command->guard = object_of(change);
@@ -140,7 +139,7 @@ class Grouping {
       name = text_in(labels, "name");
       record = {string_of(change->namespace_()),
                 parse_integer<uint64_t>(text_in(labels, "version")).value_or(0),
-                inquiry::deletes(change) ? "uninstalled" : string_in(labels, "status")};
+                undo::deletes(change) ? "uninstalled" : string_in(labels, "status")};
     }
     // Flux can keep its records in another namespace than the release's.
     std::string home =
@@ -170,9 +169,9 @@ class Grouping {
     const kit::EventView& first = command->changes.front();
     auto is_foreign = [&](const kit::EventView& one) {
       if (inquiry::author_name(one) != inquiry::author_name(first)) return true;
-      if (!inquiry::is_push(one)) return run_of(one) != run_of(first);
+      if (!undo::is_push(one)) return run_of(one) != run_of(first);
       return one.revision() > first.revision() ||
-             first->time() - one->time() > inquiry::kMaxSlowPauseNs;
+             first->time() - one->time() > undo::kMaxSlowPauseNs;
     };
     auto own = std::stable_partition(preparations_.begin(), preparations_.end(), is_foreign);
     command->preparations.assign(own, preparations_.end());
@@ -233,7 +232,7 @@ Result<inquiry::Events> events_of(inquiry::Source& source, const std::vector<uin
     if (!events) return events;
     for (const kit::EventView& event : *events) {
       if (event.kind() == nullptr) continue;
-      if (keeps_own_record(tool_of(event)) && !inquiry::is_definition(object_of(event))) {
+      if (keeps_own_record(tool_of(event)) && !undo::is_definition(object_of(event))) {
         unmarked.push_back(event->revision());
       } else {
         out.push_back(event);
@@ -254,7 +253,7 @@ ObjectKey object_of(const kit::EventView& change) {
 }
 
 bool is_helm_record(const kit::EventView& change) {
-  return text_of(change->name()).starts_with(inquiry::kHelmRecords);
+  return text_of(change->name()).starts_with(undo::kHelmRecords);
 }
 
 Application application_in(JsonFields metadata) {

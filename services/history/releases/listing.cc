@@ -74,7 +74,7 @@ void add_part(const kit::EventView& change, Release* out) {
   auto part = std::ranges::find(out->parts, object_of(change), &Part::key);
   if (part == out->parts.end())
     part = out->parts.insert(part, {.key = object_of(change), .role = role_of(change)});
-  if (inquiry::deletes(change)) {
+  if (undo::deletes(change)) {
     if (part->action == Part::Action::kCreated) return;  // a hook that has ended
     part->action = Part::Action::kDeleted;
   } else {
@@ -182,14 +182,14 @@ class Lister {
     out.command = command;
     std::vector<uint64_t> revisions;
     for (const kit::EventView& change : command.changes) {
-      if (!is_helm_record(change) && !inquiry::is_record(change.builtin_resource()))
+      if (!is_helm_record(change) && !undo::is_record(change.builtin_resource()))
         revisions.push_back(change->revision());
     }
     bool is_release = command.helm.has_value();
     if (command.helm) out.applications.insert({"helm", command.helm->ns, command.application});
     for (const auto& change : readable(inquiry::events_with_objects(source_, revisions))) {
       add_part(change, &out);
-      json::object metadata = object_in(inquiry::object_or_metadata(change), "metadata");
+      json::object metadata = object_in(undo::object_or_metadata(change), "metadata");
       is_release |= counts(change) && array_in(metadata, "ownerReferences").empty();
       Application application = application_in(metadata);
       if (application.name.empty() && role_of(change) == Part::Role::kWorkload)
@@ -266,7 +266,7 @@ class Lister {
     auto next = std::ranges::find_if(window_.changes, [&](const kit::EventView& later) {
       auto in_template = [](const std::string& path) { return path.starts_with("spec.template"); };
       return later->revision() > part.revision && object_of(later) == part.key &&
-             (later->type() == wire::EventType::Added || inquiry::deletes(later) ||
+             (later->type() == wire::EventType::Added || undo::deletes(later) ||
               std::ranges::any_of(strings_of(later->changed()), in_template));
     });
     if (next == window_.changes.end()) return nullptr;
@@ -330,8 +330,8 @@ class Lister {
     Command& command = release->command;
     // The Guard ends its request, and can be in another namespace.
     if (!command.guard && !query_.ns.empty() && command.tool == Tool::kKubus) {
-      auto request = readable(inquiry::changes_with(source_, command.changes.back()->revision(),
-                                                    inquiry::UndoScope::kRequest));
+      auto request = readable(undo::changes_with(source_, command.changes.back()->revision(),
+                                                 undo::UndoScope::kRequest));
       if (!request.empty() && request.back().builtin_resource() == "guards")
         command.guard = object_of(request.back());
     }
@@ -353,15 +353,13 @@ class Lister {
       if (is_deleted) out = {std::string(guards::kKept), "Deleted"};
     }
     // Compaction drops a Guard's status, but keeps the writes of its revert.
-    auto reverts = [](const kit::EventView& write) {
-      return inquiry::undone_by(write).has_value();
-    };
+    auto reverts = [](const kit::EventView& write) { return undo::undone_by(write).has_value(); };
     if (std::ranges::any_of(command.guard_writes, reverts))
       out = {std::string(guards::kReverted), "", !covers(command.guard_writes, *release)};
   }
 
   bool undoes(const Command& undo, const Command& command) const {
-    auto range = inquiry::undone_by(undo.changes.front());
+    auto range = undo::undone_by(undo.changes.front());
     if (!range || undo.revision() <= command.revision()) return false;
     if (std::ranges::count(command.changes, Revision(range->last), &kit::EventView::revision) > 0)
       return true;

@@ -14,8 +14,8 @@ Tool tool_of(const kit::EventView& change) {
   inquiry::GitOpsTool gitops = inquiry::gitops_tool_of(change);
   if (gitops == inquiry::GitOpsTool::kArgoCd) return Tool::kArgoCd;
   if (gitops != inquiry::GitOpsTool::kNone) return Tool::kFlux;
-  if (inquiry::made_by_helm(change)) return Tool::kHelm;
-  if (inquiry::undone_by(change)) return Tool::kUndo;
+  if (undo::made_by_helm(change)) return Tool::kHelm;
+  if (undo::undone_by(change)) return Tool::kUndo;
   std::string_view group = kit::group_of(text_of(change->request_id()));
   if (group.find(kit::kSlowGroupPrefix) != group.npos) return Tool::kCompose;
   std::string_view client = text_of(change->source());

@@ -132,7 +132,7 @@ Result<uint64_t> revision_to_undo(const Release& release) {
   // The undo of a deletion that the command has left to its Guard includes the command.
   const bool was_kept = release.guard && release.guard->state == guards::kKept;
   for (const kit::EventView& write : command.guard_writes) {
-    if (was_kept && inquiry::deletes(write) && object_of(write) != command.guard)
+    if (was_kept && undo::deletes(write) && object_of(write) != command.guard)
       return write->revision();
   }
   // Any revision selects the entire command, but the plan's headline names its object.
@@ -163,7 +163,7 @@ json::object to_json(const Release& release) {
                     {"state", release.guard->state},
                     {"reason", release.guard->reason}};
   }
-  if (auto undone = inquiry::undone_by(first)) out["undoes"] = undone->first;
+  if (auto undone = undo::undone_by(first)) out["undoes"] = undone->first;
   if (release.undone_at != 0) out["undoneAt"] = release.undone_at;
   if (auto undo = revision_to_undo(release)) {
     out["undo"] = *undo;

@@ -23,7 +23,7 @@ boost::json::object without_restart(boost::json::object pod_template) {
   return pod_template;
 }
 
-void time_pods(const Standing& before, const Standing& now, Rollout* out) {
+void time_pods(const ObjectState& before, const ObjectState& now, Rollout* out) {
   // A scheduler needs a moment to use the room that a Pod has left.
   constexpr int64_t kAftermathSeconds = 5;
   out->advanced_at = out->started_at;
@@ -109,7 +109,7 @@ bool RolloutLog::has_template(const PodFacts& pod, const boost::json::object& wa
 // A release has the template that its command left, and the restarts of that template while no
 // later release was in force.
 RolloutLog::Templates RolloutLog::own_templates(const Tenure& tenure,
-                                                const Standing& before) const {
+                                                const ObjectState& before) const {
   const boost::json::object former = pod_template_of(before.object);
   // The end of a pause or a lower partition releases a template that was there already.
   const bool lifts_hold = !tenure.sets_template && before.progress.old_pods() > 0 &&
@@ -132,7 +132,7 @@ RolloutLog::Templates RolloutLog::own_templates(const Tenure& tenure,
   return out;
 }
 
-Revision RolloutLog::attribute_pods(const Tenure& tenure, const Standing& before,
+Revision RolloutLog::attribute_pods(const Tenure& tenure, const ObjectState& before,
                                     Rollout* out) const {
   auto worked_before = [&](const boost::json::object& wanted) {
     return std::ranges::any_of(before.pods, [&](const PodFacts& pod) {
@@ -169,7 +169,7 @@ void RolloutLog::time_workload(Revision first, const Spec& former, Rollout* out)
 }
 
 // An operator can report its object as ready, and then begin its work.
-void RolloutLog::time_task(const Standing& now, int64_t time, Rollout* out) const {
+void RolloutLog::time_task(const ObjectState& now, int64_t time, Rollout* out) const {
   out->advanced_at = out->started_at;
   if (!now.finished) {
     out->busy_until = time;
@@ -182,7 +182,7 @@ void RolloutLog::time_task(const Standing& now, int64_t time, Rollout* out) cons
   if (unfinished != steps_.rend()) out->busy_until = out->finished_at;
 }
 
-Rollout RolloutLog::derive(const Tenure& tenure, const Standing& before, const Standing& now,
+Rollout RolloutLog::derive(const Tenure& tenure, const ObjectState& before, const ObjectState& now,
                            bool as_before, int64_t time) const {
   Rollout out{.started_at = tenure.resumed ? tenure.resumed->time : tenure.began};
   for (const auto& [uid, pod] : pods_) out.pods.push_back(pod);

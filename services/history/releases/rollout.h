@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "services/history/releases/standing.h"
+#include "services/history/releases/object_state.h"
 
 namespace kubus::releases {
 
@@ -67,8 +67,8 @@ class RolloutLog {
   void identify_pods(diagnosis::View& view, const Object& workload);
 
   // `as_before`: some Pods fail as they did before the release, so the rollout needn't await them.
-  Rollout derive(const Tenure& tenure, const Standing& before, const Standing& now, bool as_before,
-                 int64_t time) const;
+  Rollout derive(const Tenure& tenure, const ObjectState& before, const ObjectState& now,
+                 bool as_before, int64_t time) const;
 
  private:
   using Spec = std::pair<std::string, int64_t>;               // the uid and the generation
@@ -79,12 +79,12 @@ class RolloutLog {
     bool finished = false, waits_for_person = false;
   };
 
-  Templates own_templates(const Tenure& tenure, const Standing& before) const;
+  Templates own_templates(const Tenure& tenure, const ObjectState& before) const;
   bool has_template(const PodFacts& pod, const boost::json::object& wanted) const;
   // Returns the revision from which on the release has had Pods to start; 0: it has none.
-  Revision attribute_pods(const Tenure& tenure, const Standing& before, Rollout* out) const;
+  Revision attribute_pods(const Tenure& tenure, const ObjectState& before, Rollout* out) const;
   void time_workload(Revision first, const Spec& former, Rollout* out) const;
-  void time_task(const Standing& now, int64_t time, Rollout* out) const;
+  void time_task(const ObjectState& now, int64_t time, Rollout* out) const;
 
   std::vector<Step> steps_;
   Templates templates_;

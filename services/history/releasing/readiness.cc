@@ -6,8 +6,8 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/rollouts/progress.h"
 #include "services/common/kinds/storage/storage.h"
@@ -82,13 +82,13 @@ Sight sight_of_service(const Object& workload, const std::vector<Object>& pods, 
 }
 
 bool has_completed(const Object& pod, bool or_ready) {
-  if (pod.terminating() || !pod.annotation(agents::kKeepCompleted)) return false;
+  if (pod.terminating() || !pod.annotation(containers::kKeepCompleted)) return false;
   const json::value status = status_of_pod(pod);
   bool any = false;
   for (const json::value& container : array_in(status, "containerStatuses")) {
     const json::object& end = state_in(container, "terminated");
     const bool ended =
-        number_in(end, "exitCode", 1) == 0 && text_in(end, "reason") != agents::kStoppedReason;
+        number_in(end, "exitCode", 1) == 0 && text_in(end, "reason") != containers::kStoppedReason;
     if (!ended && !(or_ready && flag_in(container, "ready"))) return false;
     any |= ended;
   }

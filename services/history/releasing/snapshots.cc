@@ -44,7 +44,7 @@ std::string first_failed_try(inquiry::Source& writer, const ObjectKey& claim,
   for (const Object& release : earlier) {
     const Progress progress = progress_of(release);
     const bool is_one_off =
-        text_of(status_of_release(release).command()).contains(kit::kAsideGroupPrefix);
+        text_of(status_of_release(release).command()).contains(kit::kNoUndoGroupPrefix);
     const bool ended_early = progress.phase >= Phase::kFailed && progress.guard.empty();
     if (is_one_off || (progress.jobs.empty() && ended_early)) continue;
     if (progress.jobs.empty() || !has_failed(writer, progress, claim.ns)) break;

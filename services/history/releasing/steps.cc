@@ -49,15 +49,15 @@ class Runner {
   }
 
   Status write(wire::RequestT request, bool aside, const Progress& next) {
-    request.id = kit::id_in_group(aside ? aside_group() : run_.command);
+    request.id = kit::id_in_group(aside ? no_undo_group() : run_.command);
     bool is_refused = false;
     const Status sent = run_.journal.record(next, std::move(request), &is_refused);
     return sent || !is_refused ? sent : after_error(sent.error());
   }
 
   // Each such step has a group of its own, which no undo of the command includes.
-  std::string aside_group() const {
-    return fmt::format("{}{}-{}{}", kit::kAsideGroupPrefix, run_.writer.now_ns(), progress_.done,
+  std::string no_undo_group() const {
+    return fmt::format("{}{}-{}{}", kit::kNoUndoGroupPrefix, run_.writer.now_ns(), progress_.done,
                        run_.plan.origin);
   }
 
@@ -76,7 +76,7 @@ class Runner {
     if (own && next.phase == Phase::kFailed) {
       // A snapshot that comes late would have files from after a command that went on without it.
       wire::RequestT removal = kit::delete_request(own.key(), std::nullopt, {});
-      removal.id = kit::id_in_group(aside_group());
+      removal.id = kit::id_in_group(no_undo_group());
       (void)run_.writer.call(std::move(removal));
     }
     if (own || next.phase == Phase::kFailed) return keep(next);

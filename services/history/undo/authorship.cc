@@ -13,22 +13,23 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/request.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
-Result<Events> changes_by(Source& source, const Authorship& asked, Notes* notes) {
+Result<inquiry::Events> changes_by(inquiry::Source& source, const Authorship& asked,
+                                   inquiry::Notes* notes) {
   constexpr size_t kMaxChanges = 5000, kMaxNamed = 10;
-  LongReach far(source);
-  auto span = resolve_span(far, asked.since, asked.until, false, {}, notes);
+  inquiry::LongReach far(source);
+  auto span = inquiry::resolve_span(far, asked.since, asked.until, false, {}, notes);
   if (!span) return span.error();
-  Events found;
+  inquiry::Events found;
   std::set<std::string> others;
   auto take = [&](const kit::EventView& e) -> Status {
-    if (!is_authored(e) || !is_within(e, asked.ns)) return {};
-    if (has_author(e, asked.author)) {
+    if (!inquiry::is_authored(e) || !is_within(e, asked.ns)) return {};
+    if (inquiry::has_author(e, asked.author)) {
       // A view would keep its entire page in memory.
       found.push_back(*kit::EventView::from(Payload::copy_of(e.payload().view()), source.kinds()));
     } else if (others.size() < kMaxNamed) {
-      others.insert(author_name(e));
+      others.insert(inquiry::author_name(e));
     }
     if (found.size() <= kMaxChanges) return {};
     return Error(Code::kBadRequest,
@@ -36,7 +37,7 @@ Result<Events> changes_by(Source& source, const Authorship& asked, Notes* notes)
                              "name a namespace",
                              asked.since.option, asked.since.text, kMaxChanges));
   };
-  if (Status s = each_event(far, {"", "", "*", "", ""}, *span, take); !s) return s.error();
+  if (Status s = inquiry::each_event(far, {"", "", "*", "", ""}, *span, take); !s) return s.error();
   if (!found.empty()) return found;
   return Error(Code::kNotFound,
                fmt::format("\"{}\" changed nothing that you may watch{}{} in that time{}{}",
@@ -45,4 +46,4 @@ Result<Events> changes_by(Source& source, const Authorship& asked, Notes* notes)
                            fmt::join(others, ", ")));
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

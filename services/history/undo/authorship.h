@@ -6,17 +6,18 @@
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/spans.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 struct Authorship {
   std::string author;  // as has_author() accepts it
   std::string ns;      // "": the entire cluster
-  NamedPoint since, until;
+  inquiry::NamedPoint since, until;
 };
 
 // Returns the author's changes (see is_authored) that the reader may watch: oldest first, without
 // objects. kNotFound: there is none; the message names the authors of that range. kBadRequest:
 // there are too many for one undo, or a point is invalid.
-Result<Events> changes_by(Source& source, const Authorship& asked, Notes* notes);
+Result<inquiry::Events> changes_by(inquiry::Source& source, const Authorship& asked,
+                                   inquiry::Notes* notes);
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

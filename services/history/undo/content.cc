@@ -16,7 +16,7 @@
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/undo/past.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -57,12 +57,12 @@ void drop_only_revisions(std::vector<Object>* revisions) {
 }
 
 // Returns the objects of a Namespace at `at` (0: now) that no controller would create again.
-Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Revision at,
+Result<std::vector<Object>> content_of(inquiry::Source& source, const std::string& ns, Revision at,
                                        std::vector<UndoStep>* unreadable) {
   std::vector<Object> all, wanted;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
     if (!kind->stored || !kind->namespaced || is_record(kind->builtin_resource())) continue;
-    auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
+    auto objects = inquiry::read_objects(source, {kind, ns, {}}, "", "", at);
     if (objects) {
       all.insert(all.end(), objects->begin(), objects->end());
       continue;
@@ -81,7 +81,8 @@ Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Re
 
 }  // namespace
 
-Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns, Revision at) {
+Result<std::vector<UndoStep>> plan_content(inquiry::Source& source, const std::string& ns,
+                                           Revision at) {
   if (is_compacted(source, at)) {
     return std::vector{lost_step(
         {&schema::builtin_kind("", "namespaces"), "", "*"},
@@ -95,7 +96,7 @@ Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns
   return out;
 }
 
-Status spare_namespaces(Source& source, std::vector<UndoStep>* steps) {
+Status spare_namespaces(inquiry::Source& source, std::vector<UndoStep>* steps) {
   std::set<ObjectKey> deleted;
   for (const UndoStep& step : *steps) {
     if (step.action == UndoStep::Action::kDelete) deleted.insert(step.key);
@@ -113,7 +114,7 @@ Status spare_namespaces(Source& source, std::vector<UndoStep>* steps) {
     ns = lost_step(ns.key, later == content->end()
                                ? fmt::format("it stays: {}", unreadable.front().note)
                                : fmt::format("it stays, because {} came into it later",
-                                             display_name(later->kind(), later->name())));
+                                             inquiry::display_name(later->kind(), later->name())));
     for (UndoStep& step : *steps) {
       if (step.key.ns == ns.key.name && comes_with_namespace(step.key))
         step = nothing(std::move(step), "it stays with its namespace");
@@ -122,18 +123,19 @@ Status spare_namespaces(Source& source, std::vector<UndoStep>* steps) {
   return {};
 }
 
-Result<std::vector<Object>> instances_of(Source& source, const ObjectKey& definition, Revision at) {
+Result<std::vector<Object>> instances_of(inquiry::Source& source, const ObjectKey& definition,
+                                         Revision at) {
   std::string_view name = definition.name;
   size_t dot = std::min(name.find('.'), name.size() - 1);
   const auto* kind = source.kinds().ever_by_resource(name.substr(dot + 1), name.substr(0, dot));
   if (kind == nullptr) return std::vector<Object>();  // its names were never accepted
-  auto objects = read_objects(source, {kind, "", {}}, "", "", at);
+  auto objects = inquiry::read_objects(source, {kind, "", {}}, "", "", at);
   if (!objects && objects.error().code == Code::kNotFound) return std::vector<Object>();
   if (objects) std::erase_if(*objects, [](const Object& o) { return o.terminating(); });
   return objects;
 }
 
-Status spare_definitions(Source& source, std::vector<UndoStep>* steps) {
+Status spare_definitions(inquiry::Source& source, std::vector<UndoStep>* steps) {
   std::set<ObjectKey> deleted;
   std::set<std::string> namespaces;
   for (const UndoStep& step : *steps) {
@@ -155,13 +157,13 @@ Status spare_definitions(Source& source, std::vector<UndoStep>* steps) {
     });
     if (later == objects->end()) continue;
     step = lost_step(step.key, fmt::format("it stays, because {} would be deleted with it",
-                                           display_name(later->kind(), later->name())));
+                                           inquiry::display_name(later->kind(), later->name())));
   }
   return {};
 }
 
-Result<std::vector<UndoStep>> plan_rollouts(Source& source, const std::string& ns, Revision at,
-                                            const std::vector<UndoStep>& steps) {
+Result<std::vector<UndoStep>> plan_rollouts(inquiry::Source& source, const std::string& ns,
+                                            Revision at, const std::vector<UndoStep>& steps) {
   std::set<std::string_view> resources;
   std::set<std::pair<std::string, std::string>> workloads;
   for (const UndoStep& step : steps) {
@@ -173,7 +175,7 @@ Result<std::vector<UndoStep>> plan_rollouts(Source& source, const std::string& n
   if (!resources.empty() && is_compacted(source, at)) return out;
   for (std::string_view resource : resources) {
     const schema::KindInfo* kind = &schema::builtin_kind("apps", resource);
-    auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
+    auto objects = inquiry::read_objects(source, {kind, ns, {}}, "", "", at);
     if (!objects) {
       auto lost = lost_or_error({kind, ns, "*"}, objects.error());
       if (!lost) return lost.error();
@@ -194,4 +196,4 @@ Result<std::vector<UndoStep>> plan_rollouts(Source& source, const std::string& n
   return out;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

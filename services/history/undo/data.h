@@ -6,10 +6,10 @@
 #include "services/history/inquiry/data_loss.h"
 #include "services/history/undo/step.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
-inline std::vector<ProposedWrite> proposals_of(const std::vector<UndoStep>& steps) {
-  std::vector<ProposedWrite> out;
+inline std::vector<inquiry::ProposedWrite> proposals_of(const std::vector<UndoStep>& steps) {
+  std::vector<inquiry::ProposedWrite> out;
   for (const UndoStep& step : steps) {
     if (step.action == UndoStep::Action::kDelete) out.push_back({step.key});
     if (step.action == UndoStep::Action::kPatch) out.push_back({step.key, step.body});
@@ -17,4 +17,4 @@ inline std::vector<ProposedWrite> proposals_of(const std::vector<UndoStep>& step
   return out;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -20,7 +20,7 @@
 #include "services/history/undo/step.h"
 #include "services/history/undo/undo.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -68,7 +68,8 @@ UndoneRange range_of(const UndoPlan& plan) {
 
 class Sender {
  public:
-  Sender(Source& source, UndoPlan* plan, bool dry_run, const UndoCompanion* companion = nullptr)
+  Sender(inquiry::Source& source, UndoPlan* plan, bool dry_run,
+         const UndoCompanion* companion = nullptr)
       : source_(source),
         plan_(*plan),
         companion_(companion),
@@ -114,7 +115,8 @@ class Sender {
     std::vector<std::string> fields;
     for (const UndoStep& step : plan_.steps) {
       for (const std::string& path : step.conflicts)
-        fields.push_back(display_name(*step.key.kind, step.key.name) + " " + printable(path));
+        fields.push_back(inquiry::display_name(*step.key.kind, step.key.name) + " " +
+                         printable(path));
     }
     return {Code::kConflict,
             fmt::format("these fields were changed since, so nothing {}was undone: {}",
@@ -132,7 +134,7 @@ class Sender {
                      "the undo needs several requests; run it without --with-data first");
       if (companion_ != nullptr) add_companion(*steps, &*part);
       std::optional<size_t> refused;
-      auto answer = send_in_order(source_, std::move(part->request), &refused);
+      auto answer = inquiry::send_in_order(source_, std::move(part->request), &refused);
       if (!answer) {
         size_t failed = refused.value_or(0);
         if (is_indivisible || failed >= part->steps.size() ||
@@ -263,9 +265,10 @@ class Sender {
     const wire::Outcome& outcome = answer.outcome(index);
     if (!dry_run_) plan_.undone_at = std::max(plan_.undone_at, Revision(outcome.revision()));
     if (step->action != StepAction::kPatch || outcome.object() == nullptr) return {};
-    auto object = object_in(answer, *step->key.kind, outcome.object());
+    auto object = inquiry::object_in(answer, *step->key.kind, outcome.object());
     if (!object) return object.error();
-    auto unmet = unmet_fields(step->body, codec::to_value(object->kind(), object->bytes()));
+    auto unmet =
+        inquiry::unmet_fields(step->body, codec::to_value(object->kind(), object->bytes()));
     if (unmet.empty()) return {};
     step->lost = true;
     step->note = fmt::format("the store doesn't restore {}", fmt::join(unmet, ", "));
@@ -287,7 +290,7 @@ class Sender {
     return sent;
   }
 
-  Source& source_;
+  inquiry::Source& source_;
   UndoPlan& plan_;
   const UndoCompanion* companion_;
   bool dry_run_, replanned_ = false;
@@ -301,16 +304,16 @@ bool has_steps(const UndoPlan& plan) {
                              [](const UndoStep& s) { return s.action != StepAction::kNothing; });
 }
 
-Status dry_run_undo(Source& source, UndoPlan* plan) {
+Status dry_run_undo(inquiry::Source& source, UndoPlan* plan) {
   return Sender(source, plan, true).run();
 }
 
-Status execute_undo_once(Source& source, UndoPlan* plan, const UndoCompanion& companion) {
+Status execute_undo_once(inquiry::Source& source, UndoPlan* plan, const UndoCompanion& companion) {
   return Sender(source, plan, false, &companion).run();
 }
 
-Status execute_undo(Source& source, UndoPlan* plan) {
+Status execute_undo(inquiry::Source& source, UndoPlan* plan) {
   return Sender(source, plan, false).run();
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -14,44 +14,47 @@
 #include "services/history/undo/past.h"
 #include "services/history/undo/revert.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
 
 // Returns whether the manifest is the stored version that it names.
-bool is_unedited(Source& source, const ObjectKey& key, const json::value& manifest) {
-  auto range = history_range(source);
+bool is_unedited(inquiry::Source& source, const ObjectKey& key, const json::value& manifest) {
+  auto range = inquiry::history_range(source);
   Revision version = revision_in(manifest);
   if (!range || !version || version > range->newest) return false;
   // A version can be older than the history and still be part of its first state.
   auto stored = past_value(source, key, std::max(version, range->oldest));
   if (!stored || revision_in(*stored) != version) return false;
   std::vector<codec::Problem> problems;
-  auto bytes = codec::from_value(*key.kind, user_part_of(manifest), &problems);
-  return bytes && user_part_of(codec::to_value(*key.kind, *bytes)) == user_part_of(*stored);
+  auto bytes = codec::from_value(*key.kind, inquiry::user_part_of(manifest), &problems);
+  return bytes && inquiry::user_part_of(codec::to_value(*key.kind, *bytes)) ==
+                      inquiry::user_part_of(*stored);
 }
 
 // Returns whether this cluster stored the exported version. For a version before the history's
 // start, only its age can show that it didn't.
-bool is_from_here(Source& source, const ObjectKey& key, const json::value& manifest) {
-  auto range = history_range(source);
+bool is_from_here(inquiry::Source& source, const ObjectKey& key, const json::value& manifest) {
+  auto range = inquiry::history_range(source);
   Revision version = revision_in(manifest);
   if (!range || version > range->newest) return false;
   auto stored = past_value(source, key, std::max(version, range->oldest));
   if (stored && metadata_text(*stored, "uid") == metadata_text(manifest, "uid")) return true;
   if (!version || version >= range->oldest) return false;
-  auto first = current_value(source, {&schema::builtin_kind("", "namespaces"), "", "kube-system"});
+  auto first =
+      inquiry::current_value(source, {&schema::builtin_kind("", "namespaces"), "", "kube-system"});
   return first &&
          metadata_text(*first, "creationTimestamp") <= metadata_text(manifest, "creationTimestamp");
 }
 
 // Decides whether a claim that doesn't exist keeps the volume that a controller chose for it.
 // Returns false for a deleted claim of this cluster: only an undo attaches its files.
-Result<bool> keeps_volume(Source& source, const ObjectKey& key, const json::value& claim,
+Result<bool> keeps_volume(inquiry::Source& source, const ObjectKey& key, const json::value& claim,
                           std::string* warning) {
   std::string name = string_in(value_in(claim, "spec"), "volumeName");
-  auto volume = current_value(source, {&schema::builtin_kind("", "persistentvolumes"), "", name});
+  auto volume =
+      inquiry::current_value(source, {&schema::builtin_kind("", "persistentvolumes"), "", name});
   if (!volume && volume.error().code != Code::kForbidden) return volume.error();
   bool exists = volume && !volume->is_null();
   if (exists && metadata_text(*volume, "deletionTimestamp").empty()) {
@@ -62,7 +65,7 @@ Result<bool> keeps_volume(Source& source, const ObjectKey& key, const json::valu
   }
   if (is_from_here(source, key, claim)) {
     *warning = fmt::format("{} gets a new volume, without the data of {}",
-                           typed_name(*key.kind, key.name), name);
+                           inquiry::typed_name(*key.kind, key.name), name);
     return false;
   }
   if (exists) {
@@ -75,12 +78,12 @@ Result<bool> keeps_volume(Source& source, const ObjectKey& key, const json::valu
   *warning = fmt::format(
       "{} stays Pending until its volume {} is available; for an empty volume, create the claim "
       "without spec.volumeName",
-      typed_name(*key.kind, key.name), name);
+      inquiry::typed_name(*key.kind, key.name), name);
   return true;
 }
 
 // `now`: the claim that has the name; null if there is none.
-Status prepare_claim(Source& source, const ObjectKey& key, const json::value& now,
+Status prepare_claim(inquiry::Source& source, const ObjectKey& key, const json::value& now,
                      json::value* claim, std::string* warning) {
   std::string_view volume = text_in(value_in(*claim, "spec"), "volumeName");
   const json::value& annotations = value_in(value_in(*claim, "metadata"), "annotations");
@@ -105,12 +108,12 @@ void prepare_volume(json::value* volume) {
 
 }  // namespace
 
-Result<bool> prepare_export(Source& source, const ObjectKey& key, json::value* manifest,
+Result<bool> prepare_export(inquiry::Source& source, const ObjectKey& key, json::value* manifest,
                             std::string* warning) {
   std::string uid = metadata_text(*manifest, "uid");
   if (uid.empty() || metadata_text(*manifest, "creationTimestamp").empty()) return false;
   erase_members(manifest, {"metadata"}, {"managedFields"});
-  auto now = current_value(source, key);
+  auto now = inquiry::current_value(source, key);
   if (!now) return now.error();
   bool same_object = uid == metadata_text(*now, "uid");
   Revision version = revision_in(*manifest);
@@ -121,15 +124,15 @@ Result<bool> prepare_export(Source& source, const ObjectKey& key, json::value* m
                  fmt::format("{} has been modified since this manifest was read, and the manifest "
                              "was edited; to apply it anyway, remove metadata.uid and "
                              "metadata.resourceVersion",
-                             typed_name(*key.kind, key.name)));
+                             inquiry::typed_name(*key.kind, key.name)));
   }
   std::string_view resource = key.kind->builtin_resource();
   if (!same_object && resource == "persistentvolumeclaims") {
     if (Status s = prepare_claim(source, key, *now, manifest, warning); !s) return s.error();
   }
   if (!same_object && resource == "persistentvolumes") prepare_volume(manifest);
-  *manifest = same_object ? user_part_of(*manifest) : recreated(*manifest, *key.kind);
+  *manifest = same_object ? inquiry::user_part_of(*manifest) : recreated(*manifest, *key.kind);
   return unedited;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -12,15 +12,15 @@
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/references/references.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 // Returns the images that the steps create, and whose files are still there.
-std::vector<Object> returning_images(Source& source, std::vector<UndoStep>* steps) {
+std::vector<Object> returning_images(inquiry::Source& source, std::vector<UndoStep>* steps) {
   std::vector<Object> out;
   for (UndoStep& step : *steps) {
     if (step.action != UndoStep::Action::kCreate || *step.key.kind != pushed::kind()) continue;
-    auto deletion = versions_of(source, step.key, {.limit = 1});
+    auto deletion = inquiry::versions_of(source, step.key, {.limit = 1});
     if (deletion && !deletion->empty() &&
         std::chrono::nanoseconds(source.now_ns() - deletion->front()->time()) >
             pushed::kWaitingTime) {
@@ -34,7 +34,7 @@ std::vector<Object> returning_images(Source& source, std::vector<UndoStep>* step
 
 }  // namespace
 
-Status note_lost_images(Source& source, std::vector<UndoStep>* steps) {
+Status note_lost_images(inquiry::Source& source, std::vector<UndoStep>* steps) {
   const std::vector<Object> returning = returning_images(source, steps);
   std::map<std::string, Result<std::vector<Object>>> present;  // by namespace
   for (UndoStep& step : *steps) {
@@ -47,8 +47,8 @@ Status note_lost_images(Source& source, std::vector<UndoStep>* steps) {
       auto named = pushed::parse_reference(image);
       if (!named || pushed::find(returning, *named)) continue;
       if (!present.contains(named->ns))
-        present.emplace(named->ns,
-                        read_objects(source, {&pushed::kind(), named->ns, {}}, "", "", {}));
+        present.emplace(
+            named->ns, inquiry::read_objects(source, {&pushed::kind(), named->ns, {}}, "", "", {}));
       const auto& images = present.at(named->ns);
       if (!images && images.error().code != Code::kForbidden) return images.error();
       if (!images || pushed::find(*images, *named)) continue;
@@ -59,4 +59,4 @@ Status note_lost_images(Source& source, std::vector<UndoStep>* steps) {
   return {};
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -11,35 +11,36 @@
 #include "services/history/undo/past.h"
 #include "services/history/undo/revert.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 bool is_marking(const kit::EventView& change) {
   auto in_metadata = [](const std::string& path) { return field_path::within(path, "metadata"); };
-  return !by_person(change) && change->type() == wire::EventType::Modified &&
+  return !inquiry::by_person(change) && change->type() == wire::EventType::Modified &&
          std::ranges::all_of(strings_of(change->changed()), in_metadata);
 }
 
 // Values alone don't tell, because controllers also fill in fields. So the history says which paths
 // others have written, and the values say which of these still differ.
-Status add_later_work(Source& source, const kit::EventView& creation, UndoStep* step) {
-  auto later = versions_of(source, step->key, {.after = creation.revision()});
+Status add_later_work(inquiry::Source& source, const kit::EventView& creation, UndoStep* step) {
+  auto later = inquiry::versions_of(source, step->key, {.after = creation.revision()});
   if (!later) return later.error();
   std::set<std::string> written;
   for (const kit::EventView& e : *later) {
     // A Guard only restarts workloads, or reverts.
-    if (e->type() != wire::EventType::Modified || !is_authored(e) || is_marking(e) ||
-        author_name(e) == author_name(creation) ||
+    if (e->type() != wire::EventType::Modified || !inquiry::is_authored(e) || is_marking(e) ||
+        inquiry::author_name(e) == inquiry::author_name(creation) ||
         guards::guard_behind(text_of(e->actor()), text_of(e->source())))
       continue;
     for (std::string& path : strings_of(e->changed())) written.insert(std::move(path));
   }
   if (written.empty()) return {};
   auto first = past_value(source, step->key, creation.revision());
-  auto now = first ? current_value(source, step->key) : first;
+  auto now = first ? inquiry::current_value(source, step->key) : first;
   if (!now) return now.error();
   const schema::TypeInfo& type = *step->key.kind->type;
-  for (const FieldChange& change :
-       compare(fields_of(type, user_part_of(*first)), fields_of(type, user_part_of(*now)))) {
+  for (const inquiry::FieldChange& change :
+       inquiry::compare(inquiry::fields_of(type, inquiry::user_part_of(*first)),
+                        inquiry::fields_of(type, inquiry::user_part_of(*now)))) {
     auto covers = [&](const std::string& path) {
       // "…" ends a list of paths that was cut short.
       return path == "…" || field_path::within(change.path, path) ||
@@ -50,4 +51,4 @@ Status add_later_work(Source& source, const kit::EventView& creation, UndoStep* 
   return {};
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

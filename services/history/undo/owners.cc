@@ -14,7 +14,7 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/past.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -26,15 +26,16 @@ bool has_owner_in(const Object& object, const DeletedObjects& deleted) {
 }
 
 // Returns the objects with owners in these namespaces; "" stands for the entire cluster.
-Result<std::vector<Object>> owned_objects(Source& source, const std::set<std::string>& namespaces,
-                                          Revision at, std::vector<std::string>* unchecked) {
+Result<std::vector<Object>> owned_objects(inquiry::Source& source,
+                                          const std::set<std::string>& namespaces, Revision at,
+                                          std::vector<std::string>* unchecked) {
   std::vector<Object> out;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
     if (!kind->stored || is_record(kind->builtin_resource())) continue;
     for (const std::string& ns : namespaces) {
       // All Pods of a cluster are too many to read, and their controllers replace them.
       if (ns.empty() ? kind->builtin_resource() == "pods" : !kind->namespaced) continue;
-      auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
+      auto objects = inquiry::read_objects(source, {kind, ns, {}}, "", "", at);
       // An older store lacks some kinds.
       if (!objects && objects.error().code == Code::kNotFound) continue;
       if (objects) {
@@ -52,17 +53,17 @@ Result<std::vector<Object>> owned_objects(Source& source, const std::set<std::st
 }
 
 // An object that outlived its owner may have been deleted on purpose.
-Result<bool> was_deleted_from_outside(Source& source, const ObjectKey& key) {
-  VersionRange range;
+Result<bool> was_deleted_from_outside(inquiry::Source& source, const ObjectKey& key) {
+  inquiry::VersionRange range;
   range.limit = 1;
-  auto versions = versions_of(source, key, range);
+  auto versions = inquiry::versions_of(source, key, range);
   if (!versions) return versions.error();
   return !versions->empty() && versions->front()->type() == wire::EventType::Deleted &&
-         author_of(versions->front()) != Author::kSystem;
+         inquiry::author_of(versions->front()) != inquiry::Author::kSystem;
 }
 
 // Returns the references whose owners exist, with their current uids.
-Result<json::array> current_references(Source& source, const UndoStep& step) {
+Result<json::array> current_references(inquiry::Source& source, const UndoStep& step) {
   json::array out;
   for (const json::value& reference : step.owners) {
     const schema::KindInfo* kind =
@@ -71,7 +72,7 @@ Result<json::array> current_references(Source& source, const UndoStep& step) {
       out.push_back(reference);
       continue;
     }
-    auto owner = read_object(
+    auto owner = inquiry::read_object(
         source, {kind, kind->namespaced ? step.key.ns : "", string_in(reference, "name")});
     if (!owner) {
       Code code = owner.error().code;
@@ -87,8 +88,8 @@ Result<json::array> current_references(Source& source, const UndoStep& step) {
 
 }  // namespace
 
-Result<std::vector<UndoStep>> plan_dependents(Source& source, DeletedObjects deleted, Revision at,
-                                              std::vector<std::string>* unchecked) {
+Result<std::vector<UndoStep>> plan_dependents(inquiry::Source& source, DeletedObjects deleted,
+                                              Revision at, std::vector<std::string>* unchecked) {
   std::set<std::string> namespaces;
   for (const auto& [uid, key] : deleted) namespaces.insert(key.ns);
   if (namespaces.contains("")) namespaces = {std::string()};
@@ -111,7 +112,7 @@ Result<std::vector<UndoStep>> plan_dependents(Source& source, DeletedObjects del
   return plan_return(source, dependents);
 }
 
-Status link_owners(Source& source, UndoStep* step) {
+Status link_owners(inquiry::Source& source, UndoStep* step) {
   if (step->owners.empty()) return {};
   auto references = current_references(source, *step);
   if (!references) return references.error();
@@ -121,7 +122,7 @@ Status link_owners(Source& source, UndoStep* step) {
     make_object(step->body.as_object(), "metadata")["ownerReferences"] = *std::move(references);
     return {};
   }
-  auto now = current_value(source, step->key);
+  auto now = inquiry::current_value(source, step->key);
   if (!now) return now.error();
   if (now->is_null()) return {};
   json::array all = array_in(value_in(*now, "metadata"), "ownerReferences");
@@ -142,4 +143,4 @@ Status link_owners(Source& source, UndoStep* step) {
   return {};
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -15,7 +15,7 @@
 #include "services/history/inquiry/long_reach.h"
 #include "services/history/inquiry/points.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -24,13 +24,13 @@ constexpr const char* kWasPurged = "values of its earlier version were purged";
 
 // Returns the newest version up to `to` that matches.
 template <class F>
-Result<std::optional<kit::EventView>> find_version(Source& source, const ObjectKey& key,
+Result<std::optional<kit::EventView>> find_version(inquiry::Source& source, const ObjectKey& key,
                                                    Revision to, const F& matches) {
   constexpr uint32_t kVersions = 100;
-  VersionRange range;
+  inquiry::VersionRange range;
   range.limit = kVersions;
   for (range.to = to;;) {
-    auto versions = versions_of(source, key, range);
+    auto versions = inquiry::versions_of(source, key, range);
     if (!versions) return versions.error();
     auto found = std::ranges::find_if(*versions, matches);
     if (found != versions->end()) return std::optional(*found);
@@ -40,15 +40,16 @@ Result<std::optional<kit::EventView>> find_version(Source& source, const ObjectK
   }
 }
 
-Result<std::set<uint64_t>> purged_among(Source& source, const std::vector<uint64_t>& revisions) {
+Result<std::set<uint64_t>> purged_among(inquiry::Source& source,
+                                        const std::vector<uint64_t>& revisions) {
   constexpr size_t kPerRead = 100;  // always fit into a page
   std::set<uint64_t> out;
   for (auto at = revisions.begin(); at != revisions.end();) {
     auto end = at + std::min<ptrdiff_t>(kPerRead, revisions.end() - at);
-    auto events = trace(source, std::vector<uint64_t>(at, end), {});
+    auto events = inquiry::trace(source, std::vector<uint64_t>(at, end), {});
     if (!events) return events.error();
     for (const kit::EventView& e : *events) {
-      if (is_purged(e)) out.insert(e.revision().value());
+      if (inquiry::is_purged(e)) out.insert(e.revision().value());
     }
     at = end;
   }
@@ -57,14 +58,14 @@ Result<std::set<uint64_t>> purged_among(Source& source, const std::vector<uint64
 
 }  // namespace
 
-bool is_compacted(Source& source, Revision at) {
-  auto range = history_range(source);
+bool is_compacted(inquiry::Source& source, Revision at) {
+  auto range = inquiry::history_range(source);
   return range && at < range->oldest;
 }
 
-Result<json::value> past_value(Source& source, const ObjectKey& key, Revision at) {
-  LongReach all(source);
-  auto objects = read_objects(all, {key.kind, key.ns, {key.name}}, "", "", at);
+Result<json::value> past_value(inquiry::Source& source, const ObjectKey& key, Revision at) {
+  inquiry::LongReach all(source);
+  auto objects = inquiry::read_objects(all, {key.kind, key.ns, {key.name}}, "", "", at);
   if (objects) return codec::to_value(*key.kind, objects->front().bytes());
   if (objects.error().code == Code::kNotFound) return json::value();
   if (objects.error().code == Code::kExpired && key.kind->builtin_resource() == "secrets" &&
@@ -77,7 +78,7 @@ Result<json::value> past_value(Source& source, const ObjectKey& key, Revision at
   return objects.error();
 }
 
-Result<json::value> restorable_value(Source& source, const ObjectKey& key, Revision at) {
+Result<json::value> restorable_value(inquiry::Source& source, const ObjectKey& key, Revision at) {
   auto value = past_value(source, key, at);
   if (!value || value->is_null()) return value;
   auto purged = purged_among(source, {revision_in(*value).value()});
@@ -86,7 +87,7 @@ Result<json::value> restorable_value(Source& source, const ObjectKey& key, Revis
   return value;
 }
 
-Result<Revision> before_deletion(Source& source, const ObjectKey& key, Revision deletion) {
+Result<Revision> before_deletion(inquiry::Source& source, const ObjectKey& key, Revision deletion) {
   Revision out(deletion.value() - 1);
   for (;;) {
     auto value = past_value(source, key, out);
@@ -103,8 +104,8 @@ Result<UndoStep> lost_or_error(const ObjectKey& key, const Error& error) {
   return lost_step(key, error.message);
 }
 
-Result<UndoStep> plan_against_present(Source& source, ChangedObject object) {
-  auto now = current_value(source, object.key);
+Result<UndoStep> plan_against_present(inquiry::Source& source, ChangedObject object) {
+  auto now = inquiry::current_value(source, object.key);
   if (!now) return lost_or_error(object.key, now.error());
   object.now = *std::move(now);
   std::string uid = metadata_text(object.now, "uid");
@@ -118,7 +119,8 @@ Result<UndoStep> plan_against_present(Source& source, ChangedObject object) {
   return plan_step(object);
 }
 
-Result<std::vector<UndoStep>> plan_return(Source& source, const std::vector<Object>& objects) {
+Result<std::vector<UndoStep>> plan_return(inquiry::Source& source,
+                                          const std::vector<Object>& objects) {
   std::vector<uint64_t> revisions;
   revisions.reserve(objects.size());
   for (const Object& object : objects) revisions.push_back(object.revision().value());
@@ -147,4 +149,4 @@ Result<std::vector<UndoStep>> plan_return(Source& source, const std::vector<Obje
   return out;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -23,7 +23,7 @@
 #include "services/history/undo/revert.h"
 #include "services/history/undo/volumes.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -47,7 +47,7 @@ struct Deletions {
 
 class Planner {
  public:
-  Planner(Source& source, UndoPlan* plan)
+  Planner(inquiry::Source& source, UndoPlan* plan)
       : source_(source), plan_(*plan), start_(plan->request.front().revision().value() - 1) {}
 
   Status run(const UndoReview& review = {}) {
@@ -74,9 +74,9 @@ class Planner {
 
  private:
   Status add_data_losses() {
-    auto losses = data_losses(source_, proposals_of(plan_.steps));
+    auto losses = inquiry::data_losses(source_, proposals_of(plan_.steps));
     if (!losses) return losses.error();
-    for (const DataLoss& loss : *losses) {
+    for (const inquiry::DataLoss& loss : *losses) {
       if (loss.destroys()) plan_.data_losses.push_back(loss.text());
     }
     return {};
@@ -123,9 +123,9 @@ class Planner {
           .push_back(own.back());
     }
     std::set<uint64_t> seen(own.begin(), own.end());
-    Events effects;
+    inquiry::Events effects;
     for (const auto& revisions : starts) {
-      auto found = trace(source_, revisions, {.effects = true});
+      auto found = inquiry::trace(source_, revisions, {.effects = true});
       if (!found) return found.error();
       std::ranges::copy_if(*found, std::back_inserter(effects), [&](const kit::EventView& e) {
         return seen.insert(e.revision().value()).second;
@@ -137,7 +137,7 @@ class Planner {
   }
 
   // Sorts changes into those to undo and those that need no step.
-  Status take(Events events, bool direct) {
+  Status take(inquiry::Events events, bool direct) {
     std::erase_if(events, [&](const kit::EventView& e) {
       auto deleted = namespaces_.find(string_of(e->namespace_()));
       return deleted != namespaces_.end() && e.revision() > deleted->second;
@@ -148,7 +148,7 @@ class Planner {
       if ((e->type() == wire::EventType::Added || deletes(e)) && !is_record(e.builtin_resource()))
         wanted.push_back(e.revision().value());
     }
-    auto full = events_with_objects(source_, wanted);
+    auto full = inquiry::events_with_objects(source_, wanted);
     if (!full) return full.error();
     auto next = full->begin();
     for (const kit::EventView& e : events) {
@@ -172,7 +172,8 @@ class Planner {
   }
 
   Status add_deletions() {
-    for (Events& changes : changes_) std::ranges::sort(changes, {}, &kit::EventView::revision);
+    for (inquiry::Events& changes : changes_)
+      std::ranges::sort(changes, {}, &kit::EventView::revision);
     plan_.steps.resize(changes_.size());
     return add_changes(true);
   }
@@ -190,7 +191,7 @@ class Planner {
   }
 
   // Combines the changes of one object to a step.
-  Result<UndoStep> step_of(const Events& changes) {
+  Result<UndoStep> step_of(const inquiry::Events& changes) {
     const kit::EventView &first = changes.front(), &last = changes.back();
     ChangedObject t;
     t.key = changed_key(first);
@@ -238,7 +239,7 @@ class Planner {
   }
 
   // Adds to `before` what others wrote between the changes, so that the step leaves it as it is.
-  Status keep_others_changes(const Events& changes, ChangedObject* t,
+  Status keep_others_changes(const inquiry::Events& changes, ChangedObject* t,
                              std::vector<std::string>* conflicts) {
     std::vector<std::pair<Revision, Revision>> gaps;
     for (size_t i = 1; i < changes.size(); ++i) {
@@ -258,7 +259,7 @@ class Planner {
         t->before = *std::move(end);  // others deleted or replaced it, with the earlier changes
         conflicts->clear();
       } else if (!t->before.is_null() && !end->is_null()) {
-        Reverted kept = revert(*t->key.kind->type, *end, *start, t->before);
+        inquiry::Reverted kept = inquiry::revert(*t->key.kind->type, *end, *start, t->before);
         t->before = std::move(kept.value);
         conflicts->insert(conflicts->end(), kept.conflicts.begin(), kept.conflicts.end());
       }
@@ -272,7 +273,7 @@ class Planner {
     if (kind == nullptr || !kind->custom || !kind->custom->conversion) return false;
     std::set<std::string> versions;
     for (Revision at : revisions) {
-      if (auto found = read_objects(source_, {kind, key.ns, {key.name}}, "", "", at))
+      if (auto found = inquiry::read_objects(source_, {kind, key.ns, {key.name}}, "", "", at))
         versions.insert(found->front().api_version());
     }
     return versions.size() > 1;
@@ -292,14 +293,15 @@ class Planner {
   Status add_missing_needs() {
     for (const auto& [needed, user] : needs_) {
       if (index_.contains(needed) || needed.name.empty()) continue;
-      auto now = current_value(source_, needed);
+      auto now = inquiry::current_value(source_, needed);
       if (!now || !now->is_null()) continue;
       auto then = past_value(source_, needed, start_);
       if (!then || then->is_null()) continue;
       plan_.steps.push_back(lost_step(
           needed,
           fmt::format("{} needs it, but another command deleted it; `kubus undo {}` brings it back",
-                      typed_name(*user.kind, user.name), typed_name(*needed.kind, needed.name))));
+                      inquiry::typed_name(*user.kind, user.name),
+                      inquiry::typed_name(*needed.kind, needed.name))));
     }
     return {};
   }
@@ -314,7 +316,7 @@ class Planner {
   Status add_content() {
     for (const auto& [name, at] : namespaces_) {
       ObjectKey key{&schema::builtin_kind("", "namespaces"), "", name};
-      if (auto now = read_object(source_, key); now && now->terminating())
+      if (auto now = inquiry::read_object(source_, key); now && now->terminating())
         continue;  // its step says so
       auto content = plan_content(source_, name, at);
       if (!content) return content.error();
@@ -328,7 +330,7 @@ class Planner {
     for (const kit::EventView& e : plan_.request) {
       ObjectKey key = changed_key(e);
       if (!is_definition(key) || !deletes_older(e)) continue;
-      if (auto now = read_object(source_, key); now && now->terminating())
+      if (auto now = inquiry::read_object(source_, key); now && now->terminating())
         continue;  // its step says so
       auto at = before_deletion(source_, key, e.revision());
       if (!at) return at.error();
@@ -395,20 +397,20 @@ class Planner {
     return {};
   }
 
-  Source& source_;
+  inquiry::Source& source_;
   UndoPlan& plan_;
   Revision start_;  // before the command, and before the deletions that it finished began
   std::map<std::string, Revision> namespaces_;  // deleted ones: the revision before that began
-  std::vector<Events> changes_;                 // for each object, in order of its first change
+  std::vector<inquiry::Events> changes_;        // for each object, in order of its first change
   std::map<ObjectKey, size_t> index_;           // into changes_; has every object with a step
   std::map<int64_t, Deletions> deletions_;      // by time
   std::map<ObjectKey, ObjectKey> needs_;  // what the restored fields name, and an object that does
-  Events adopted_claims_;
+  inquiry::Events adopted_claims_;
 };
 
 }  // namespace
 
-Result<UndoPlan> plan_undo(Source& source, uint64_t revision, UndoScope scope) {
+Result<UndoPlan> plan_undo(inquiry::Source& source, uint64_t revision, UndoScope scope) {
   auto request = changes_with(source, revision, scope);
   if (!request) return request.error();
   UndoPlan out;
@@ -419,7 +421,8 @@ Result<UndoPlan> plan_undo(Source& source, uint64_t revision, UndoScope scope) {
   return out;
 }
 
-Result<UndoPlan> plan_undo_of(Source& source, Events changes, const UndoReview& review) {
+Result<UndoPlan> plan_undo_of(inquiry::Source& source, inquiry::Events changes,
+                              const UndoReview& review) {
   UndoPlan out;
   out.revision = changes.front()->revision();
   out.scope = UndoScope::kRequest;
@@ -428,7 +431,7 @@ Result<UndoPlan> plan_undo_of(Source& source, Events changes, const UndoReview& 
   return out;
 }
 
-Result<UndoPlan> plan_undo_all(Source& source, Events changes) {
+Result<UndoPlan> plan_undo_all(inquiry::Source& source, inquiry::Events changes) {
   UndoPlan out;
   out.revision = changes.back()->revision();
   out.scope = UndoScope::kAuthor;
@@ -437,4 +440,4 @@ Result<UndoPlan> plan_undo_all(Source& source, Events changes) {
   return out;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

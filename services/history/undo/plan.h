@@ -10,7 +10,7 @@
 #include "services/history/undo/request.h"
 #include "services/history/undo/step.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 struct Consequence {
   kit::EventView event;
@@ -20,7 +20,7 @@ struct Consequence {
 struct UndoPlan {
   uint64_t revision = 0;  // that was asked for; of kAuthor, the last
   UndoScope scope = UndoScope::kCommand;
-  Events request;  // all changes of the command, oldest first, without objects
+  inquiry::Events request;  // all changes of the command, oldest first, without objects
   std::vector<UndoStep> steps;
   std::vector<Consequence> consequences;  // that need no step
   // Resources that the reader may not list, and that may have had dependents of a deleted object.
@@ -37,15 +37,16 @@ struct UndoPlan {
 // Compares the state before the command with the current one, so a plan has only the steps that are
 // still needed. An object whose earlier version can't be read gets a `lost` step. Fails like
 // changes_with().
-Result<UndoPlan> plan_undo(Source& source, uint64_t revision,
+Result<UndoPlan> plan_undo(inquiry::Source& source, uint64_t revision,
                            UndoScope scope = UndoScope::kCommand);
 // The same for the result of changes_by(). What others changed between these changes stays; it is a
 // conflict if they overwrote one of them.
-Result<UndoPlan> plan_undo_all(Source& source, Events changes);
+Result<UndoPlan> plan_undo_all(inquiry::Source& source, inquiry::Events changes);
 
 // The same for known changes of one request. `review` can turn steps into lost ones, before the
 // plan decides whether namespaces and definitions can be deleted.
 using UndoReview = std::function<Status(std::vector<UndoStep>*)>;
-Result<UndoPlan> plan_undo_of(Source& source, Events changes, const UndoReview& review);
+Result<UndoPlan> plan_undo_of(inquiry::Source& source, inquiry::Events changes,
+                              const UndoReview& review);
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

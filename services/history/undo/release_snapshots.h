@@ -5,7 +5,7 @@
 
 #include "services/common/kinds/storage/snapshots.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 // Returns whether the snapshot has the files from before the command of that request.
 inline bool precedes_request(const Object& snapshot, std::string_view request_id) {
@@ -32,4 +32,4 @@ inline Object before_first_try(const Object& snapshot, const std::vector<Object>
   return out;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -20,7 +20,7 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/undo.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -28,7 +28,7 @@ namespace json = boost::json;
 constexpr size_t kShownSteps = 12, kShownFields = 6, kShownKinds = 3;
 
 std::string step_name(const UndoStep& step) {
-  std::string name = typed_name(*step.key.kind, step.key.name);
+  std::string name = inquiry::typed_name(*step.key.kind, step.key.name);
   return step.key.ns.empty() ? name : fmt::format("{} -n {}", name, printable(step.key.ns));
 }
 
@@ -37,11 +37,11 @@ const kit::EventView& asked_change(const UndoPlan& plan) {
 }
 
 // The images that a step replaces are those of the undone command's commit.
-Provenance provenance_in(const UndoPlan& plan, const UndoStep& step) {
-  Provenance out{.by_compose = step.by_compose};
-  const Commit commit = commit_in(text_of(asked_change(plan)->request_id()));
+inquiry::Provenance provenance_in(const UndoPlan& plan, const UndoStep& step) {
+  inquiry::Provenance out{.by_compose = step.by_compose};
+  const inquiry::Commit commit = inquiry::commit_in(text_of(asked_change(plan)->request_id()));
   if (commit.hash.empty() || plan.scope == UndoScope::kAuthor) return out;
-  for (const FieldChange& change : step.changes) {
+  for (const inquiry::FieldChange& change : step.changes) {
     if (change.before && change.before->is_string())
       out.commits.emplace(std::string(change.before->get_string()), commit.short_text());
   }
@@ -52,16 +52,16 @@ std::string headline(const UndoPlan& plan, int64_t now_ns) {
   const kit::EventView& asked = asked_change(plan);
   if (plan.scope == UndoScope::kAuthor && plan.request.size() > 1) {
     return fmt::format("{} made {} changes from {} to {} (revisions {} to {}).",
-                       bus::shown_name(author_name(asked)), plan.request.size(),
-                       short_time(plan.request.front()->time(), now_ns),
-                       short_time(asked->time(), now_ns), plan.request.front()->revision(),
+                       bus::shown_name(inquiry::author_name(asked)), plan.request.size(),
+                       inquiry::short_time(plan.request.front()->time(), now_ns),
+                       inquiry::short_time(asked->time(), now_ns), plan.request.front()->revision(),
                        plan.revision);
   }
-  std::vector<uint64_t> causes = causes_of(asked);
+  std::vector<uint64_t> causes = inquiry::causes_of(asked);
   if (text_of(asked->manager()) == patch::kUndoManager && !causes.empty()) {
     return fmt::format("{} undid revision {} at {} (revision {}).",
-                       bus::shown_name(author_name(asked)), causes[0],
-                       short_time(asked->time(), now_ns), plan.revision);
+                       bus::shown_name(inquiry::author_name(asked)), causes[0],
+                       inquiry::short_time(asked->time(), now_ns), plan.revision);
   }
   // The deletion of a Namespace outweighs the rest of a command.
   auto widest = std::ranges::find_if(plan.request, [](const kit::EventView& other) {
@@ -71,14 +71,14 @@ std::string headline(const UndoPlan& plan, int64_t now_ns) {
   const char* did = e->type() == wire::EventType::Added ? "created" : "changed";
   if (deletes(e)) did = "deleted";
   std::set<std::string> objects;
-  for (const kit::EventView& other : plan.request) objects.insert(target_of(other));
+  for (const kit::EventView& other : plan.request) objects.insert(inquiry::target_of(other));
   std::string more;
   if (objects.size() > 1)
     more =
         fmt::format(", with {} more object{}", objects.size() - 1, objects.size() > 2 ? "s" : "");
-  return fmt::format("{} {} {} at {} (revision {}{}).", bus::shown_name(author_name(e)), did,
-                     own_name(e, text_of(e->namespace_())), short_time(e->time(), now_ns),
-                     plan.revision, more);
+  return fmt::format("{} {} {} at {} (revision {}{}).", bus::shown_name(inquiry::author_name(e)),
+                     did, inquiry::own_name(e, text_of(e->namespace_())),
+                     inquiry::short_time(e->time(), now_ns), plan.revision, more);
 }
 
 // Returns a warning for each tool that keeps its own record of what the plan changes, and one for
@@ -96,10 +96,10 @@ std::set<std::string> warnings_of(const UndoPlan& plan) {
         return step.key.name.starts_with(kHelmRecords) && step.action == UndoStep::Action::kDelete;
       });
   for (const kit::EventView& e : plan.request) {
-    if (GitOpsTool tool = gitops_tool_of(e); tool != GitOpsTool::kNone) {
+    if (inquiry::GitOpsTool tool = inquiry::gitops_tool_of(e); tool != inquiry::GitOpsTool::kNone) {
       out.insert(fmt::format(
           "{} made this change, and its next sync can repeat it. The way back is in Git.",
-          tool_name(tool)));
+          inquiry::tool_name(tool)));
     } else if (made_by_helm(e) && reverts_records) {
       out.emplace(
           "Helm made these changes, and the plan also reverts its records. That leaves a release "
@@ -113,9 +113,9 @@ std::set<std::string> warnings_of(const UndoPlan& plan) {
 }
 
 std::string changes_text(const UndoStep& step, const UndoStyle& style,
-                         const Provenance& provenance) {
-  std::vector<FieldChange> changes = step.changes;
-  if (!style.all) drop_companions(&changes);
+                         const inquiry::Provenance& provenance) {
+  std::vector<inquiry::FieldChange> changes = step.changes;
+  if (!style.all) inquiry::drop_companions(&changes);
   bool folds = !style.all && access_warning(step).empty();
   std::string out;
   for (size_t i = 0; i < changes.size(); ++i) {
@@ -125,18 +125,20 @@ std::string changes_text(const UndoStep& step, const UndoStyle& style,
                ? fmt::format(
                      "  ~ {}{}\n", printable(changes[i].path),
                      changes[i].path.starts_with("metadata.") ? "" : " (the values are secret)")
-               : unified({style.all ? changes[i] : with_own_names(changes[i], provenance)},
-                         style.color);
+               : inquiry::unified(
+                     {style.all ? changes[i] : inquiry::with_own_names(changes[i], provenance)},
+                     style.color);
   }
   return out;
 }
 
-std::string step_text(const UndoStep& step, const UndoStyle& style, const Provenance& provenance) {
+std::string step_text(const UndoStep& step, const UndoStyle& style,
+                      const inquiry::Provenance& provenance) {
   constexpr const char* kSigns[] = {"~", "+", "-", " "};  // by action
-  std::string out =
-      fmt::format("{} {}{}{}\n", kSigns[static_cast<size_t>(step.action)],
-                  style.all ? step_name(step) : own_name(step.key, "", provenance.by_compose),
-                  step.note.empty() ? "" : ": ", printable(step.note));
+  std::string out = fmt::format(
+      "{} {}{}{}\n", kSigns[static_cast<size_t>(step.action)],
+      style.all ? step_name(step) : inquiry::own_name(step.key, "", provenance.by_compose),
+      step.note.empty() ? "" : ": ", printable(step.note));
   std::string summary;
   if (style.summary != nullptr && access_warning(step).empty())
     summary = style.summary(step.changes);
@@ -178,7 +180,7 @@ std::string consequences_text(const UndoPlan& plan, bool all) {
   std::map<std::string, size_t> known;
   for (const Consequence& c : plan.consequences) {
     if (!all && c.event.revision().value() != plan.revision) continue;
-    std::string line = fmt::format("{}: {}", typed_name(c.event, ""), c.handling);
+    std::string line = fmt::format("{}: {}", inquiry::typed_name(c.event, ""), c.handling);
     auto [at, is_new] = known.emplace(line, lines.size());
     if (is_new) lines.emplace_back(line, 0);
     ++lines[at->second].second;
@@ -198,7 +200,7 @@ json::object step_json(const UndoStep& step) {
                    {"name", step.key.name},
                    {"note", step.note},
                    {"lost", step.lost}};
-  out["changes"] = json_of(step.changes);
+  out["changes"] = inquiry::json_of(step.changes);
   out["conflicts"] = json::array(step.conflicts.begin(), step.conflicts.end());
   if (std::string_view warning = access_warning(step); !warning.empty()) out["warning"] = warning;
   return out;
@@ -268,15 +270,16 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style) {
   for (const std::string& warning : warnings_of(plan)) out += fmt::format("{}\n", warning);
   if (!style.all) return writes ? out : out + consequences_text(plan, false);
   out += "changes of the request:\n";
-  for (const kit::EventView& e : plan.request) out += event_line(e) + "\n";
+  for (const kit::EventView& e : plan.request) out += inquiry::event_line(e) + "\n";
   if (plan.consequences.empty()) return out;
   return fmt::format("{}consequences that need no step:\n{}", out, consequences_text(plan, true));
 }
 
 json::object undo_json(const UndoPlan& plan) {
   const kit::EventView& asked = asked_change(plan);
-  json::object out{
-      {"revision", plan.revision}, {"author", author_name(asked)}, {"time", time_text(asked)}};
+  json::object out{{"revision", plan.revision},
+                   {"author", inquiry::author_name(asked)},
+                   {"time", inquiry::time_text(asked)}};
   json::array revisions, steps;
   for (const kit::EventView& e : plan.request) revisions.emplace_back(e.revision().value());
   for (const UndoStep& step : plan.steps) steps.emplace_back(step_json(step));
@@ -294,4 +297,4 @@ json::object undo_json(const UndoPlan& plan) {
   return out;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

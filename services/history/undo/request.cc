@@ -22,7 +22,7 @@
 #include "services/history/undo/past.h"
 #include "services/history/undo/undo.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 constexpr uint64_t kFirstWindow = 16, kMaxWindow = 1000;  // revisions of one read
@@ -44,13 +44,13 @@ bool is_sibling(const kit::EventView& e, const kit::EventView& own, std::string_
 }
 
 // Returns the readable events from `first` to `last`, without objects.
-Result<Events> events_between(Source& source, uint64_t first, uint64_t last) {
+Result<inquiry::Events> events_between(inquiry::Source& source, uint64_t first, uint64_t last) {
   constexpr size_t kMaybeFull = size_t{256} << 10;  // bytes of a page
-  Events out;
+  inquiry::Events out;
   while (first <= last) {
     std::vector<uint64_t> revisions(last - first + 1);
     std::iota(revisions.begin(), revisions.end(), first);
-    auto page = trace(source, revisions, {});
+    auto page = inquiry::trace(source, revisions, {});
     if (!page) return page.error();
     size_t bytes = 0;
     for (const kit::EventView& e : *page) bytes += e.payload().size();
@@ -64,13 +64,13 @@ Result<Events> events_between(Source& source, uint64_t first, uint64_t last) {
 // Reads the history from a revision in one direction, in growing windows.
 class Walk {
  public:
-  Walk(Source& source, uint64_t start, bool forward)
+  Walk(inquiry::Source& source, uint64_t start, bool forward)
       : source_(source), at_(start), forward_(forward) {}
 
   bool reached(uint64_t end) const { return forward_ ? at_ >= end : at_ <= end; }
 
   // Returns the next events, nearest first, and none behind `end`.
-  Result<Events> next(uint64_t end) {
+  Result<inquiry::Events> next(uint64_t end) {
     uint64_t count = std::min(window_, forward_ ? end - at_ : at_ - end);
     uint64_t first = forward_ ? at_ + 1 : at_ - count;
     auto events = events_between(source_, first, first + count - 1);
@@ -81,19 +81,20 @@ class Walk {
   }
 
  private:
-  Source& source_;
+  inquiry::Source& source_;
   uint64_t at_, window_ = kFirstWindow;
   bool forward_;
 };
 
 class Siblings {
  public:
-  Siblings(Source& source, kit::EventView own, HistoryRange range, UndoScope scope)
+  Siblings(inquiry::Source& source, kit::EventView own, inquiry::HistoryRange range,
+           UndoScope scope)
       : source_(source), own_(std::move(own)), range_(range), scope_(scope) {
     if (scope != UndoScope::kRequest) group_ = kit::group_of(text_of(own_->request_id()));
   }
 
-  Status collect(bool forward, Events* out) {
+  Status collect(bool forward, inquiry::Events* out) {
     Walk walk(source_, own_.revision().value(), forward);
     for (uint64_t end = reach_of(own_, forward); !walk.reached(end);) {
       auto events = walk.next(end);
@@ -122,22 +123,24 @@ class Siblings {
     if (group_.empty()) return end;
     int64_t pause = max_pause_in(group_);
     // Fails if the time is outside of the history, which then is the limit.
-    auto paused = revision_of(source_, {.time_ns = e->time() + (forward ? pause : -pause)});
+    auto paused =
+        inquiry::revision_of(source_, {.time_ns = e->time() + (forward ? pause : -pause)});
     // A clock that was set back shows a time again, at a later revision.
     if (!paused || (!forward && paused->value() > at)) return end;
     return forward ? std::min(end, paused->value()) : std::max(end, paused->value());
   }
 
-  Source& source_;
+  inquiry::Source& source_;
   kit::EventView own_;
-  HistoryRange range_;
+  inquiry::HistoryRange range_;
   UndoScope scope_;
   std::string group_;
 };
 
 // A Guard that keeps a command sends the deletions that the command has postponed. If `request` is
 // that, returns the command's first revision, and otherwise 0.
-Result<uint64_t> start_of_finished_command(Source& source, const Events& request) {
+Result<uint64_t> start_of_finished_command(inquiry::Source& source,
+                                           const inquiry::Events& request) {
   const kit::EventView& last = request.back();
   auto guard = guards::guard_behind(text_of(last->actor()), text_of(last->source()));
   if (!guard || request.size() == 1) return uint64_t{0};
@@ -149,12 +152,12 @@ Result<uint64_t> start_of_finished_command(Source& source, const Events& request
 }
 
 // Only the move's last status shows whether its target was the standby.
-bool is_switch_to_standby(Source& source, const kit::EventView& e) {
+bool is_switch_to_standby(inquiry::Source& source, const kit::EventView& e) {
   const ObjectKey key{&schema::builtin_kind("kubus.io", "volumemoves"), string_of(e->namespace_()),
                       string_of(e->name())};
-  VersionRange range;
+  inquiry::VersionRange range;
   range.limit = 2;  // the newest may be its deletion
-  const auto versions = versions_of(source, key, range);
+  const auto versions = inquiry::versions_of(source, key, range);
   return versions && std::ranges::any_of(*versions, [&](const kit::EventView& version) {
            const auto move = past_value(source, key, version.revision());
            return move && !text_in(value_in(*move, "status"), "standby").empty();
@@ -165,26 +168,28 @@ bool is_switch_to_standby(Source& source, const kit::EventView& e) {
 // that a person has made, and a person means no operator's write.
 class DefaultAuthors {
  public:
-  static Result<DefaultAuthors> of_reader(Source& source) {
-    auto name = name_of_reader(source);
+  static Result<DefaultAuthors> of_reader(inquiry::Source& source) {
+    auto name = inquiry::name_of_reader(source);
     if (!name && name.error().code == Code::kForbidden) return DefaultAuthors();
     if (!name) return name.error();
     DefaultAuthors out;
-    if (author_of("gateway", *name) == Author::kProgram || author_of(*name, "") == Author::kProgram)
+    if (inquiry::author_of("gateway", *name) == inquiry::Author::kProgram ||
+        inquiry::author_of(*name, "") == inquiry::Author::kProgram)
       out.program_ = *name;
     return out;
   }
 
   bool made(const kit::EventView& e) const {
-    return program_.empty() ? by_person(e) : is_authored(e) && has_author(e, program_);
+    return program_.empty() ? inquiry::by_person(e)
+                            : inquiry::is_authored(e) && inquiry::has_author(e, program_);
   }
-  bool made_undoable(Source& source, const kit::EventView& e) const {
+  bool made_undoable(inquiry::Source& source, const kit::EventView& e) const {
     // Whoever wants to take back a move or a revert must not get the change before it. But a switch
     // is part of a reboot or an outage, and the snapshots of the last release follow it.
     if (e.builtin_resource() == "volumereverts")
       return made(e) && e->type() == wire::EventType::Added;
     if (e.builtin_resource() == "volumemoves") return made(e) && !is_switch_to_standby(source, e);
-    if (text_of(e->request_id()).find(kit::kAsideGroupPrefix) != std::string_view::npos)
+    if (text_of(e->request_id()).find(kit::kNoUndoGroupPrefix) != std::string_view::npos)
       return false;
     return made(e) && !is_push(e) && !is_record(e.builtin_resource()) &&
            !kept::is_purges_object(e.builtin_resource(), text_of(e->namespace_()),
@@ -208,14 +213,16 @@ Result<uint64_t> unless_record_of_helm(const kit::EventView& e) {
                fmt::format("the last change is {0}'s Helm command for the release {1}, which undo "
                            "can't revert as a whole; use `helm rollback {1} -n {2}`, or undo one "
                            "object with `kubus undo KIND/NAME`",
-                           bus::shown_name(author_name(e)),
+                           bus::shown_name(inquiry::author_name(e)),
                            printable(name.substr(0, name.rfind(".v"))), text_of(e->namespace_())));
 }
 
 // Returns the latest change of these authors in a span of old changes, if there is one. They lie
 // far apart, so they are read from a lane and not revision by revision.
-Result<std::optional<kit::EventView>> last_old_change(LongReach& all, const DefaultAuthors& authors,
-                                                      const std::string& ns, EventSpan span) {
+Result<std::optional<kit::EventView>> last_old_change(inquiry::LongReach& all,
+                                                      const DefaultAuthors& authors,
+                                                      const std::string& ns,
+                                                      inquiry::EventSpan span) {
   std::optional<kit::EventView> last;
   auto take = [&](const kit::EventView& e) {
     if (is_within(e, ns) && authors.made_undoable(all, e)) last = e;
@@ -223,7 +230,7 @@ Result<std::optional<kit::EventView>> last_old_change(LongReach& all, const Defa
   };
   for (uint64_t window = kMaxWindow; !last && span.after < span.to; window *= 2) {
     Revision start(span.to.value() - std::min(window, span.to.value() - span.after.value()));
-    if (Status s = each_event(all, {"", "", "*", "", ""}, {start, span.to}, take); !s)
+    if (Status s = inquiry::each_event(all, {"", "", "*", "", ""}, {start, span.to}, take); !s)
       return s.error();
     span.to = start;
   }
@@ -268,21 +275,21 @@ bool deletes(const kit::EventView& e) {
          std::ranges::find(changed, "metadata.deletionTimestamp") != changed.end();
 }
 
-Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope) {
-  auto range = history_range(source);
+Result<inquiry::Events> changes_with(inquiry::Source& source, uint64_t revision, UndoScope scope) {
+  auto range = inquiry::history_range(source);
   if (!range) return range.error();
   if (revision > range->newest.value()) {
     return Error(Code::kBadRequest, fmt::format("revision {} is in the future; the newest is {}",
                                                 revision, range->newest.value()));
   }
-  auto out = trace(source, {revision}, {});
+  auto out = inquiry::trace(source, {revision}, {});
   if (!out) return out;
   bool is_old = revision <= range->oldest.value();
-  LongReach all(source);
-  range = history_range(all);
+  inquiry::LongReach all(source);
+  range = inquiry::history_range(all);
   if (!range) return range.error();
   if (revision <= range->oldest.value() ||
-      (is_old && (out->empty() || author_of(out->front()) == Author::kSystem)))
+      (is_old && (out->empty() || inquiry::author_of(out->front()) == inquiry::Author::kSystem)))
     return Error(Code::kExpired, fmt::format("revision {} was compacted", revision));
   if (out->empty()) {
     return Error(Code::kForbidden,
@@ -305,29 +312,30 @@ Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope) 
   return command;
 }
 
-Result<uint64_t> last_change_by_person(Source& source, const ObjectKey& key) {
+Result<uint64_t> last_change_by_person(inquiry::Source& source, const ObjectKey& key) {
   constexpr uint32_t kPage = 100;
   auto authors = DefaultAuthors::of_reader(source);
   if (!authors) return authors.error();
-  VersionRange range;
+  inquiry::VersionRange range;
   range.limit = kPage;
   for (;;) {
-    auto versions = versions_of(source, key, range);
+    auto versions = inquiry::versions_of(source, key, range);
     if (!versions) return versions.error();
     auto found = std::ranges::find_if(*versions, [&](const auto& e) { return authors->made(e); });
     if (found != versions->end()) return found->revision().value();
     if (versions->size() < kPage || versions->back().revision().value() == 1) break;
     range.to = Revision(versions->back().revision().value() - 1);
   }
-  return Error(Code::kNotFound, fmt::format("the history has no change of {} by {}; `kubus "
-                                            "history` shows the revisions of other changes",
-                                            typed_name(*key.kind, key.name), authors->name()));
+  return Error(Code::kNotFound,
+               fmt::format("the history has no change of {} by {}; `kubus "
+                           "history` shows the revisions of other changes",
+                           inquiry::typed_name(*key.kind, key.name), authors->name()));
 }
 
-Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns) {
+Result<uint64_t> last_change_by_person_in(inquiry::Source& source, const std::string& ns) {
   auto authors = DefaultAuthors::of_reader(source);
   if (!authors) return authors.error();
-  auto range = history_range(source);
+  auto range = inquiry::history_range(source);
   if (!range) return range.error();
   uint64_t newest = range->newest.value();
   uint64_t end = std::max(newest - std::min(newest, kMaxSearched), range->oldest.value()) + 1;
@@ -342,8 +350,8 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
   }
   // Behind revisions that weren't searched, an old change may not be the latest.
   if (end == range->oldest.value() + 1) {
-    LongReach all(source);
-    auto kept = history_range(all);
+    inquiry::LongReach all(source);
+    auto kept = inquiry::history_range(all);
     if (!kept) return kept.error();
     auto old = last_old_change(all, *authors, ns, {kept->oldest, range->oldest});
     if (!old) return old.error();
@@ -351,7 +359,7 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
     end = std::min(end, kept->oldest.value() + 1);
   }
   if (!ns.empty()) {
-    auto seen = read_object(source, {&schema::builtin_kind("", "namespaces"), "", ns});
+    auto seen = inquiry::read_object(source, {&schema::builtin_kind("", "namespaces"), "", ns});
     if (!seen && seen.error().code == Code::kForbidden) return seen.error();
   }
   return Error(Code::kNotFound,
@@ -360,4 +368,4 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
                            authors->none_changed(), ns.empty() ? "" : " in namespace ", ns, end));
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

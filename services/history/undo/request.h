@@ -7,7 +7,7 @@
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/source.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 enum class UndoScope : uint8_t {
   kCommand,  // all requests of the same group (bus/kit/request_group.h), such as one `kubus apply`
@@ -49,6 +49,6 @@ inline constexpr std::string_view kHelmWarning =
 // oldest first, without objects. A pause of ten seconds ends a command, but the deletions that it
 // has left to its Guard bring it along. kBadRequest: the revision
 // is in the future; kExpired: it was compacted; kForbidden: the reader may not see it.
-Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope);
+Result<inquiry::Events> changes_with(inquiry::Source& source, uint64_t revision, UndoScope scope);
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -187,7 +187,7 @@ Reverted revert(const schema::TypeInfo& type, const json::value& before, const j
     const json::value* stamp = member(member(member(&now, "metadata"), "annotations"), key);
     for (json::value* version : {&was, &became}) {
       if (stamp == nullptr) {
-        erase_members(version, {"metadata", "annotations"}, {key});
+        undo::erase_members(version, {"metadata", "annotations"}, {key});
       } else {
         make_object(make_object(version->as_object(), "metadata"), "annotations")[key] = *stamp;
       }

@@ -26,7 +26,7 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/revert.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 namespace {
 
 namespace json = boost::json;
@@ -57,12 +57,12 @@ UndoStep after_namespace(UndoStep step, const json::value& now) {
   erase_members(&step.body, {}, {"data"});
   step.managers = nullptr;
   step.owners.clear();
-  if (unmet_fields(step.body, now).empty())
+  if (inquiry::unmet_fields(step.body, now).empty())
     return nothing(std::move(step), "it is created with its namespace");
-  Fields added = fields_of(*step.key.kind->type, step.body);
+  inquiry::Fields added = inquiry::fields_of(*step.key.kind->type, step.body);
   added.erase("metadata");
   step.action = UndoStep::Action::kPatch;
-  step.changes = compare({}, added);
+  step.changes = inquiry::compare({}, added);
   return step;
 }
 
@@ -223,7 +223,7 @@ UndoStep undo_edit(const ChangedObject& t, UndoStep step) {
   }
   if (step.uid != metadata_text(t.after, "uid") && !t.restored)
     return as_lost(std::move(step), "another object has its name now");
-  Reverted reverted = revert(*t.key.kind->type, t.before, t.after, t.now);
+  inquiry::Reverted reverted = inquiry::revert(*t.key.kind->type, t.before, t.after, t.now);
   step.conflicts = std::move(reverted.conflicts);
   if (reverted.value == t.now && step.conflicts.empty())
     return nothing(std::move(step), "it is in its earlier state already");
@@ -271,7 +271,7 @@ json::value object_or_metadata(const kit::EventView& e) {
   const auto* bytes = e->metadata();
   auto metadata = bytes ? Object::from(*e.kind(), e.payload().part({bytes->data(), bytes->size()}))
                         : std::nullopt;
-  return metadata ? codec::to_value(*e.kind(), metadata->bytes()) : value_of(e, true);
+  return metadata ? codec::to_value(*e.kind(), metadata->bytes()) : inquiry::value_of(e, true);
 }
 
 std::string metadata_text(const json::value& v, std::string_view key) {
@@ -303,7 +303,7 @@ Revision revision_in(const json::value& object) {
 }
 
 json::value recreated(const json::value& before, const schema::KindInfo& kind) {
-  json::value out = user_part_of(before);
+  json::value out = inquiry::user_part_of(before);
   erase_members(&out, {"metadata"}, {"ownerReferences"});
   if (kind.builtin_resource() == "pods")
     erase_members(&out, {"spec"}, {"nodeName", "ephemeralContainers"});
@@ -328,11 +328,12 @@ void set_patch(const json::value& now, const json::value& target, UndoStep* step
   step->uid = metadata_text(now, "uid");
   step->revision = revision_in(now);
   step->bytes = json::serialize(now).size();
-  step->body = merge_patch(now.as_object(), target.as_object());
-  step->changes = compare(fields_of(*kind.type, now), fields_of(*kind.type, target));
+  step->body = inquiry::merge_patch(now.as_object(), target.as_object());
+  step->changes =
+      inquiry::compare(inquiry::fields_of(*kind.type, now), inquiry::fields_of(*kind.type, target));
   if (!kind.confidential) return;
   // Annotations can have copies of the values.
-  for (FieldChange& change : step->changes) change.before = change.after = std::nullopt;
+  for (inquiry::FieldChange& change : step->changes) change.before = change.after = std::nullopt;
 }
 
 static bool is_part_of_move(const kit::EventView& e) {
@@ -350,7 +351,7 @@ std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   if (resource == "volumestandbys") return "it follows the annotation of its claim";
   if (resource == "volumereverts") return "only `kubus undo --with-data` reverts files";
   if (resource == "localsnapshots" && e->type() == wire::EventType::Added &&
-      author_of(e) == Author::kSystem)
+      inquiry::author_of(e) == inquiry::Author::kSystem)
     return "the snapshot stays";
   // People can write Leases and Events, too.
   if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
@@ -371,12 +372,13 @@ std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   if (has_controller(object)) return "its owner manages it";
   if (snapshots::is_content(*e.kind()) && snapshots::Content(object).is_dynamic)
     return "it follows its VolumeSnapshot";
-  if (author_of(e) != Author::kSystem) return "a user changed it later";
+  if (inquiry::author_of(e) != inquiry::Author::kSystem) return "a user changed it later";
   bool added = e->type() == wire::EventType::Added;
   if (added && resource == "persistentvolumeclaims") return "it stays, with its data";
   if (added && resource == "persistentvolumes") return "it follows its claim";
   // The owner of a pruned version is unknown, but it was an effect of the request.
-  if (e->type() == wire::EventType::Modified || is_pruned(e)) return "controllers manage it";
+  if (e->type() == wire::EventType::Modified || inquiry::is_pruned(e))
+    return "controllers manage it";
   return "";
 }
 
@@ -471,4 +473,4 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   return steps;
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -9,7 +9,7 @@
 #include "bus/kit/feed.h"
 #include "services/history/inquiry/fields.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 // Returns why a change needs no step because somebody else reverts or repeats it, as in "its owner
 // replaces it"; "" : it must be undone. `direct`: the request made the change itself.
@@ -26,17 +26,18 @@ struct UndoStep {
   enum class Action : uint8_t { kPatch, kCreate, kDelete, kNothing };
   Action action = Action::kNothing;
   ObjectKey key;
-  boost::json::value body;           // kPatch: a merge patch; kCreate: the object
-  boost::json::value managers;       // the managedFields to write with `body`; null: none
-  boost::json::array owners;         // former ownerReferences that are still to be restored
-  std::string subresource;           // kPatch
-  std::vector<FieldChange> changes;  // kPatch: what the patch changes; of a Secret only the paths
-  std::string uid;                   // kPatch, kDelete: of the current object
-  Revision revision;                 // kPatch: the object's current revision
-  size_t bytes = 0;                  // kPatch: the approximate size of the object
-  std::string note;                  // kNothing: why; otherwise what is lost or else worth knowing
-  bool lost = false;                 // something that the request changed doesn't return
-  bool by_compose = false;           // the object belongs to a Compose project
+  boost::json::value body;      // kPatch: a merge patch; kCreate: the object
+  boost::json::value managers;  // the managedFields to write with `body`; null: none
+  boost::json::array owners;    // former ownerReferences that are still to be restored
+  std::string subresource;      // kPatch
+  std::vector<inquiry::FieldChange>
+      changes;              // kPatch: what the patch changes; of a Secret only the paths
+  std::string uid;          // kPatch, kDelete: of the current object
+  Revision revision;        // kPatch: the object's current revision
+  size_t bytes = 0;         // kPatch: the approximate size of the object
+  std::string note;         // kNothing: why; otherwise what is lost or else worth knowing
+  bool lost = false;        // something that the request changed doesn't return
+  bool by_compose = false;  // the object belongs to a Compose project
   // Fields that somebody changed since. If there are any, nothing is undone.
   std::vector<std::string> conflicts;
 };
@@ -76,4 +77,4 @@ bool returns_with_owner(const schema::KindInfo& kind, const boost::json::value& 
 // their namespace need no step. A removed machine doesn't return.
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps);
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -13,13 +13,13 @@
 
 #include "services/history/undo/plan.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 // Returns the revision of the latest change that a person made to an object, also to a deleted one.
 // If the reader is a program, only its own changes count instead. kNotFound: there is none.
-Result<uint64_t> last_change_by_person(Source& source, const ObjectKey& key);
+Result<uint64_t> last_change_by_person(inquiry::Source& source, const ObjectKey& key);
 // The same for all objects that the reader may see in a namespace; "" : in the cluster.
-Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns);
+Result<uint64_t> last_change_by_person_in(inquiry::Source& source, const std::string& ns);
 
 // Returns whether the plan writes anything.
 bool has_steps(const UndoPlan& plan);
@@ -27,12 +27,12 @@ bool has_steps(const UndoPlan& plan);
 // Sends the plan as a dry run. A step that the store refuses, for example for a missing right,
 // loses its action and becomes `lost`, with the reason as its note. If objects have changed since
 // the plan was made, replaces the plan. kConflict names the fields that somebody changed since.
-Status dry_run_undo(Source& source, UndoPlan* plan);
+Status dry_run_undo(inquiry::Source& source, UndoPlan* plan);
 
 // Executes the plan, treating refusals and changes as dry_run_undo() does, and sets `undone_at`. It
 // is one atomic request if it fits into one. After an error, a new plan has the remaining steps.
 // Success doesn't mean that everything returned: call check_complete().
-Status execute_undo(Source& source, UndoPlan* plan);
+Status execute_undo(inquiry::Source& source, UndoPlan* plan);
 
 // A write that succeeds or fails together with each request of an undo.
 struct UndoCompanion {
@@ -41,7 +41,7 @@ struct UndoCompanion {
   std::function<void(Revision)> written;
 };
 // As execute_undo(), but returns the store's error if the plan is outdated or the companion fails.
-Status execute_undo_once(Source& source, UndoPlan* plan, const UndoCompanion& companion);
+Status execute_undo_once(inquiry::Source& source, UndoPlan* plan, const UndoCompanion& companion);
 
 // Returns kConflict if a step is `lost`. The message is `outcome` and a line for each such step.
 Status check_complete(const UndoPlan& plan, const std::string& outcome);
@@ -55,7 +55,7 @@ struct UndoStyle {
   bool color = false;
   int64_t now_ns = 0;
   // Sums up the changes of a step in its line, in place of a line for each.
-  std::string (*summary)(const std::vector<FieldChange>&) = nullptr;
+  std::string (*summary)(const std::vector<inquiry::FieldChange>&) = nullptr;
 };
 // Returns the change in a line, then the steps. Lost steps are left to check_complete().
 std::string undo_text(const UndoPlan& plan, const UndoStyle& style);
@@ -69,4 +69,4 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style);
 // destroys or exposes, if any. "files" is UndoPlan::files, if any.
 boost::json::object undo_json(const UndoPlan& plan);
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -22,7 +22,7 @@ json::value deployment(int replicas, const std::string& image) {
       image + R"("}]}}},"status":{"replicas":1}})");
 }
 
-ChangedObject changed(json::value before, json::value after, json::value now) {
+undo::ChangedObject changed(json::value before, json::value after, json::value now) {
   return {{&kind("apps", "deployments"), "default", "web"},
           std::move(before),
           std::move(after),
@@ -32,8 +32,8 @@ ChangedObject changed(json::value before, json::value after, json::value now) {
 TEST(Undo, RestoresOnlyTheChangedFields) {
   json::value now = deployment(2, "bad");
   now.at("metadata").as_object()["labels"] = {{"since", "then"}};
-  UndoStep step = plan_step(changed(deployment(2, "good"), deployment(2, "bad"), now));
-  EXPECT_EQ(step.action, UndoStep::Action::kPatch);
+  undo::UndoStep step = undo::plan_step(changed(deployment(2, "good"), deployment(2, "bad"), now));
+  EXPECT_EQ(step.action, undo::UndoStep::Action::kPatch);
   EXPECT_EQ(step.revision, Revision(7));
   EXPECT_TRUE(step.conflicts.empty());
   EXPECT_EQ(step.body,
@@ -44,7 +44,8 @@ TEST(Undo, RestoresOnlyTheChangedFields) {
 }
 
 TEST(Undo, KeepsFieldsThatSomebodyChangedLater) {
-  UndoStep step = plan_step(changed(deployment(2, "a"), deployment(3, "a"), deployment(5, "a")));
+  undo::UndoStep step =
+      undo::plan_step(changed(deployment(2, "a"), deployment(3, "a"), deployment(5, "a")));
   EXPECT_EQ(step.conflicts, std::vector<std::string>{"spec.replicas"});
 }
 
@@ -56,21 +57,23 @@ TEST(Undo, ALaterApplyOfOtherFieldsIsNoConflict) {
         {"kubectl.kubernetes.io/last-applied-configuration", json::serialize(manifest) + "\n"}};
     return out;
   };
-  UndoStep step = plan_step(changed(applied(2, "good"), applied(2, "bad"), applied(5, "bad")));
+  undo::UndoStep step =
+      undo::plan_step(changed(applied(2, "good"), applied(2, "bad"), applied(5, "bad")));
   EXPECT_EQ(step.conflicts, std::vector<std::string>());
   EXPECT_EQ(step.body.at("metadata").at("annotations"),
             applied(5, "good").at("metadata").at("annotations"));
-  step = plan_step(changed(applied(2, "good"), applied(2, "bad"), applied(2, "worse")));
+  step = undo::plan_step(changed(applied(2, "good"), applied(2, "bad"), applied(2, "worse")));
   EXPECT_EQ(step.conflicts,
             std::vector<std::string>{"spec.template.spec.containers[name=c].image"});
 }
 
 TEST(Undo, DeletesCreatedObjectsAndRecreatesDeletedOnes) {
-  EXPECT_EQ(plan_step(changed({}, deployment(1, "a"), deployment(2, "a"))).action,
-            UndoStep::Action::kDelete);
-  EXPECT_EQ(plan_step(changed({}, deployment(1, "a"), {})).action, UndoStep::Action::kNothing);
-  UndoStep made = plan_step(changed(deployment(1, "a"), {}, {}));
-  EXPECT_EQ(made.action, UndoStep::Action::kCreate);
+  EXPECT_EQ(undo::plan_step(changed({}, deployment(1, "a"), deployment(2, "a"))).action,
+            undo::UndoStep::Action::kDelete);
+  EXPECT_EQ(undo::plan_step(changed({}, deployment(1, "a"), {})).action,
+            undo::UndoStep::Action::kNothing);
+  undo::UndoStep made = undo::plan_step(changed(deployment(1, "a"), {}, {}));
+  EXPECT_EQ(made.action, undo::UndoStep::Action::kCreate);
   EXPECT_FALSE(made.body.as_object().contains("status"));
   EXPECT_FALSE(made.body.at("metadata").as_object().contains("uid"));
 }
@@ -78,58 +81,60 @@ TEST(Undo, DeletesCreatedObjectsAndRecreatesDeletedOnes) {
 TEST(Undo, LeavesStatusAlone) {
   json::value other = deployment(1, "a");
   other.at("status").as_object()["replicas"] = 9;
-  EXPECT_EQ(plan_step(changed(deployment(1, "a"), other, other)).action,
-            UndoStep::Action::kNothing);
+  EXPECT_EQ(undo::plan_step(changed(deployment(1, "a"), other, other)).action,
+            undo::UndoStep::Action::kNothing);
 }
 
 TEST(Undo, SkipsTerminatingObjects) {
   json::value going = deployment(1, "a");
   going.at("metadata").as_object()["deletionTimestamp"] = "2026-11-23T05:00:00Z";
-  EXPECT_EQ(plan_step(changed(deployment(1, "a"), going, going)).action,
-            UndoStep::Action::kNothing);
+  EXPECT_EQ(undo::plan_step(changed(deployment(1, "a"), going, going)).action,
+            undo::UndoStep::Action::kNothing);
   json::value other = deployment(1, "a");
   other.at("metadata").as_object()["uid"] = "u2";
-  EXPECT_EQ(plan_step(changed(deployment(1, "a"), deployment(2, "a"), other)).action,
-            UndoStep::Action::kNothing);
+  EXPECT_EQ(undo::plan_step(changed(deployment(1, "a"), deployment(2, "a"), other)).action,
+            undo::UndoStep::Action::kNothing);
 }
 
 TEST(Undo, RecreatesObjectsThatTheRequestTerminated) {
   json::value leaving = deployment(1, "a");
   leaving.at("metadata").as_object()["deletionTimestamp"] = "2026-01-01T00:00:00Z";
-  EXPECT_EQ(plan_step(changed(deployment(1, "a"), leaving, {})).action, UndoStep::Action::kCreate);
+  EXPECT_EQ(undo::plan_step(changed(deployment(1, "a"), leaving, {})).action,
+            undo::UndoStep::Action::kCreate);
 }
 
 TEST(Undo, SkipsObjectsThatComeWithTheirNamespace) {
   auto made = [](const char* resource, const char* ns, const char* name) {
-    UndoStep step;
-    step.action = UndoStep::Action::kCreate;
+    undo::UndoStep step;
+    step.action = undo::UndoStep::Action::kCreate;
     step.key = {&kind("", resource), ns, name};
     return step;
   };
-  auto steps =
-      ordered({made("serviceaccounts", "box", "default"), made("configmaps", "box", "own"),
-               made("configmaps", "other", "kube-root-ca.crt"), made("namespaces", "", "box")});
+  auto steps = undo::ordered(
+      {made("serviceaccounts", "box", "default"), made("configmaps", "box", "own"),
+       made("configmaps", "other", "kube-root-ca.crt"), made("namespaces", "", "box")});
   ASSERT_EQ(steps.size(), 4u);
   EXPECT_EQ(steps[0].key.name, "box");
   EXPECT_EQ(steps[3].key.name, "default");
-  EXPECT_EQ(steps[3].action, UndoStep::Action::kNothing);
-  EXPECT_EQ(steps[2].action, UndoStep::Action::kCreate);
+  EXPECT_EQ(steps[3].action, undo::UndoStep::Action::kNothing);
+  EXPECT_EQ(steps[2].action, undo::UndoStep::Action::kCreate);
 }
 
 TEST(Undo, OrdersStepsByDependency) {
-  auto step = [](UndoStep::Action action, const char* resource, const char* ns, const char* name) {
-    UndoStep s;
+  auto step = [](undo::UndoStep::Action action, const char* resource, const char* ns,
+                 const char* name) {
+    undo::UndoStep s;
     s.action = action;
     s.key = {&kind("", resource), ns, name};
     return s;
   };
-  using Action = UndoStep::Action;
-  auto made = ordered({step(Action::kCreate, "configmaps", "shop", "a"),
-                       step(Action::kCreate, "namespaces", "", "shop")});
+  using Action = undo::UndoStep::Action;
+  auto made = undo::ordered({step(Action::kCreate, "configmaps", "shop", "a"),
+                             step(Action::kCreate, "namespaces", "", "shop")});
   EXPECT_EQ(made[0].key.name, "shop");
-  auto gone = ordered({step(Action::kDelete, "namespaces", "", "shop"),
-                       step(Action::kDelete, "configmaps", "other", "b"),
-                       step(Action::kDelete, "configmaps", "shop", "a")});
+  auto gone = undo::ordered({step(Action::kDelete, "namespaces", "", "shop"),
+                             step(Action::kDelete, "configmaps", "other", "b"),
+                             step(Action::kDelete, "configmaps", "shop", "a")});
   EXPECT_EQ(gone[0].key.name, "b");
   EXPECT_EQ(gone[1].key.name, "shop");
   EXPECT_EQ(gone[2].action, Action::kNothing);
@@ -137,12 +142,13 @@ TEST(Undo, OrdersStepsByDependency) {
 
 TEST(Undo, DoesNotAdmitARemovedMachineAgain) {
   auto deleted = [](const char* group, const char* resource, const char* name) {
-    return plan_step({{&kind(group, resource), "", name}, json::object(), nullptr, nullptr});
+    return undo::plan_step({{&kind(group, resource), "", name}, json::object(), nullptr, nullptr});
   };
-  auto steps = ordered({deleted("", "nodes", "a"), deleted("kubus.io", "nodecredentials", "a"),
-                        deleted("", "nodes", "b")});
+  auto steps =
+      undo::ordered({deleted("", "nodes", "a"), deleted("kubus.io", "nodecredentials", "a"),
+                     deleted("", "nodes", "b")});
   EXPECT_EQ(steps[0].key.name, "b");
-  EXPECT_EQ(steps[0].action, UndoStep::Action::kCreate);
+  EXPECT_EQ(steps[0].action, undo::UndoStep::Action::kCreate);
   EXPECT_TRUE(steps[1].lost && steps[2].lost);
 }
 
@@ -188,33 +194,35 @@ TEST(Revert, RemovesTheEntriesOfNewMaps) {
             json::parse(R"({"a":null,"b":{"d":3}})"));
 }
 
-TEST(UndoStep, ThePatchOfTheNewestVersionHasNoFieldOfTheServer) {
+TEST(undo::UndoStep, ThePatchOfTheNewestVersionHasNoFieldOfTheServer) {
   json::value before =
       json::parse(R"({"metadata":{"uid":"u","resourceVersion":"7"},"data":{"a":"1"}})");
   json::value after = json::parse(
       R"({"metadata":{"uid":"u","resourceVersion":"8","labels":{"l":"1"}},"data":{"a":"2"}})");
-  UndoStep step = plan_step({{&kind("", "configmaps"), "n", "c"}, before, after, after});
+  undo::UndoStep step =
+      undo::plan_step({{&kind("", "configmaps"), "n", "c"}, before, after, after});
   EXPECT_EQ(step.body, json::parse(R"({"metadata":{"labels":null},"data":{"a":"1"}})"));
 }
 
-TEST(UndoStep, AJobReturnsWithoutItsFormerUid) {
+TEST(undo::UndoStep, AJobReturnsWithoutItsFormerUid) {
   json::value job = json::parse(R"({"metadata":{"name":"j"},"spec":{"selector":{},
     "template":{"metadata":{"labels":{"a":"b","controller-uid":"u"}}}}})");
-  UndoStep step = plan_step({{&kind("batch", "jobs"), "n", "j"}, job, nullptr, nullptr});
+  undo::UndoStep step =
+      undo::plan_step({{&kind("batch", "jobs"), "n", "j"}, job, nullptr, nullptr});
   EXPECT_EQ(step.body.at("spec"), json::parse(R"({"template":{"metadata":{"labels":{"a":"b"}}}})"));
 }
 
-TEST(UndoStep, AClaimGetsItsRetainedVolumeOrItsDataIsLost) {
-  UndoStep claim = plan_step({{&kind("", "persistentvolumeclaims"), "n", "c"},
-                              json::parse(R"({"spec":{"volumeName":"v"}})"),
-                              nullptr,
-                              nullptr});
+TEST(undo::UndoStep, AClaimGetsItsRetainedVolumeOrItsDataIsLost) {
+  undo::UndoStep claim = undo::plan_step({{&kind("", "persistentvolumeclaims"), "n", "c"},
+                                          json::parse(R"({"spec":{"volumeName":"v"}})"),
+                                          nullptr,
+                                          nullptr});
   ObjectKey key{&kind("", "persistentvolumes"), "", "v"};
   json::value retained =
       json::parse(R"({"spec":{"claimRef":{"namespace":"n","name":"c","uid":"u"}}})");
-  EXPECT_EQ(plan_binding(key, retained, &claim).action, UndoStep::Action::kPatch);
+  EXPECT_EQ(undo::plan_binding(key, retained, &claim).action, undo::UndoStep::Action::kPatch);
   EXPECT_FALSE(claim.lost);
-  EXPECT_EQ(plan_binding(key, nullptr, &claim).action, UndoStep::Action::kNothing);
+  EXPECT_EQ(undo::plan_binding(key, nullptr, &claim).action, undo::UndoStep::Action::kNothing);
   EXPECT_TRUE(claim.lost);
   EXPECT_EQ(claim.body, json::parse(R"({"spec":{}})"));
 }

@@ -11,7 +11,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/object_reads.h"
 
-namespace kubus::inquiry {
+namespace kubus::undo {
 
 namespace json = boost::json;
 using codec::member;
@@ -36,7 +36,7 @@ UndoStep attach_kept(const ObjectKey& volume, UndoStep* claim, std::string note)
 }
 
 // Creates the claim in a dry run. Returns kConflict if its files aren't kept.
-Status probe_kept_files(Source& source, const UndoStep& claim) {
+Status probe_kept_files(inquiry::Source& source, const UndoStep& claim) {
   json::object body;
   json::object& meta = make_object(body, "metadata");
   meta["name"] = claim.key.name;
@@ -51,7 +51,8 @@ Status probe_kept_files(Source& source, const UndoStep& claim) {
 
 constexpr const char* kFilesReturn = "its files were kept, and return with it";
 
-Result<UndoStep> plan_unreadable_volume(Source& source, const ObjectKey& key, UndoStep* claim) {
+Result<UndoStep> plan_unreadable_volume(inquiry::Source& source, const ObjectKey& key,
+                                        UndoStep* claim) {
   Status kept = probe_kept_files(source, *claim);
   if (kept) return attach_kept(key, claim, kFilesReturn);
   switch (kept.error().code) {
@@ -69,8 +70,8 @@ Result<UndoStep> plan_unreadable_volume(Source& source, const ObjectKey& key, Un
   }
 }
 
-Result<UndoStep> plan_volume_of(Source& source, const ObjectKey& key, UndoStep* claim) {
-  auto volume = read_object(source, key);
+Result<UndoStep> plan_volume_of(inquiry::Source& source, const ObjectKey& key, UndoStep* claim) {
+  auto volume = inquiry::read_object(source, key);
   if (volume && storage::has_files_of(*volume, claim->key.ns, claim->key.name))
     return attach_kept(key, claim, kFilesReturn);
   if (volume) return plan_binding(key, codec::to_value(*key.kind, volume->bytes()), claim);
@@ -115,7 +116,7 @@ UndoStep plan_binding(const ObjectKey& key, const json::value& volume, UndoStep*
   return step;
 }
 
-Status plan_volumes(Source& source, std::vector<UndoStep>* steps) {
+Status plan_volumes(inquiry::Source& source, std::vector<UndoStep>* steps) {
   std::vector<UndoStep> of_volumes;
   std::set<std::string> names;
   for (UndoStep& claim : *steps) {
@@ -143,4 +144,4 @@ Status plan_volumes(Source& source, std::vector<UndoStep>* steps) {
   return {};
 }
 
-}  // namespace kubus::inquiry
+}  // namespace kubus::undo

@@ -1,5 +1,5 @@
 // The verdict on a change, from the objects and the requests before and after it.
-// docs/reference/verdicts.md states the rules. Times are Unix seconds. Pure.
+// RULES.md states the rules. Times are Unix seconds. Pure.
 #pragma once
 
 #include <map>
@@ -19,7 +19,7 @@ namespace kubus::verdict {
 // A watched object.
 struct Subject {
   Watched watched;
-  releases::Standing before, now;
+  releases::ObjectState before, now;
   releases::Tenure tenure;
   releases::Rollout rollout;
   int64_t held_at = 0;  // when a Guard last held it at a working canary

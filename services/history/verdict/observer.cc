@@ -46,11 +46,12 @@ Result<std::optional<std::set<ObjectKey>>> open_problems(inquiry::Source& source
 }
 
 // The result has no object if the history lacks that state.
-Result<releases::Standing> standing_at(inquiry::Source& source, const ObjectKey& key, PastState at,
-                                       bool patient) {
+Result<releases::ObjectState> object_state_at(inquiry::Source& source, const ObjectKey& key,
+                                              PastState at, bool patient) {
   auto object = object_at(source, key, at.revision);
   diagnosis::SourceView view(source, at.revision, {.now = at.time, .patient = patient});
-  releases::Standing out = object ? releases::standing_of(view, *object) : releases::Standing();
+  releases::ObjectState out =
+      object ? releases::object_state_of(view, *object) : releases::ObjectState();
   Status read = object ? view.status() : Status(object.error());
   if (!read && read.error().code != Code::kExpired) return read.error();
   return out;
@@ -171,7 +172,7 @@ Status Observer::read_subjects(inquiry::Source& source, const Poll& poll) {
     }
     if (!object) return object.error();
     if (Status s = read_before(source, key, poll.earlier); !s) return s;
-    facts_.subjects.at(key).now = releases::standing_of(view, *object);
+    facts_.subjects.at(key).now = releases::object_state_of(view, *object);
   }
   // The history comes second, so that it has all that has led to these states.
   if (Status s = read_history(source); !s) return s;
@@ -186,7 +187,7 @@ Status Observer::read_before(inquiry::Source& source, const ObjectKey& key,
   Subject& subject = facts_.subjects.at(key);
   if (!logs_.contains(key)) {
     const Revision before(change_.front().revision().value() - 1);
-    auto found = standing_at(source, key, {before, facts_.changed_at}, false);
+    auto found = object_state_at(source, key, {before, facts_.changed_at}, false);
     if (!found) return found.error();
     // Without the earlier state, every finding is new.
     subject.before = *std::move(found);
@@ -195,7 +196,7 @@ Status Observer::read_before(inquiry::Source& source, const ObjectKey& key,
   }
   subject.served_earlier = false;
   if (!earlier.undecided.contains(key)) return {};
-  auto then = standing_at(source, key, earlier.undecided.at(key), true);
+  auto then = object_state_at(source, key, earlier.undecided.at(key), true);
   if (!then) return then.error();
   subject.served_earlier = then->serving > 0;
   return {};

@@ -170,7 +170,7 @@ class WatchFinder {
       CommandChange change{key_of_change(event), event, {}};
       for (Revision at : {Revision(event.revision().value() - 1), event.revision()}) {
         if (is_configuration(change.key)) break;
-        auto value = inquiry::past_value(source_, change.key, at);
+        auto value = undo::past_value(source_, change.key, at);
         if (!value && value.error().code == Code::kExpired) continue;
         if (!value) return value.error();
         if (value->is_object()) change.versions.push_back(std::move(value->get_object()));
@@ -216,7 +216,7 @@ class WatchFinder {
   Watched& watch(const ObjectKey& key, const json::object& object,
                  std::initializer_list<Reason> reasons = {}) {
     Watched& watched = out_[key];
-    watched.revision = inquiry::revision_in(object);
+    watched.revision = undo::revision_in(object);
     watched.any_reason |= reasons.size() == 0;
     watched.reasons.insert(reasons);
     watched.ignores_calls = text_in(object_in(object_in(object, "metadata"), "annotations"),
@@ -226,7 +226,7 @@ class WatchFinder {
 
   void watch_changed(const CommandChange& change) {
     const ObjectKey& key = change.key;
-    if (inquiry::deletes(change.event)) {
+    if (undo::deletes(change.event)) {
       if (requests::is_route(key.kind->builtin_resource()) && !change.versions.empty())
         watch(key, change.versions.front());
     } else if (is_kind(key, {"secrets"})) {
@@ -439,7 +439,7 @@ class DataFinder {
       const bool is_member = applications_.contains(application_of(object));
       if (changed_.contains(key) || is_member || is_backend(key, object)) add_claims(key, object);
       const auto policy = text_in(references::pod_spec_of(*key.kind, object), "restartPolicy");
-      if (is_member && policy != "Always" && !inquiry::has_finished(*key.kind, object))
+      if (is_member && policy != "Always" && !undo::has_finished(*key.kind, object))
         changed_.insert(key);
     }
     out_.workloads.insert(out_.workloads.end(), changed_.begin(), changed_.end());
@@ -586,7 +586,7 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
     }
   }
   auto may_harm_callers = [](const kit::EventView& change) {
-    return is_kind(key_of_change(change), {"jobs", "networkpolicies"}) || inquiry::deletes(change);
+    return is_kind(key_of_change(change), {"jobs", "networkpolicies"}) || undo::deletes(change);
   };
   if (!backends.empty() || std::ranges::any_of(entire_command(source, command), may_harm_callers))
     out.merge(routes);
@@ -595,8 +595,7 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
 
 inquiry::Events entire_command(inquiry::Source& source, const inquiry::Events& change) {
   inquiry::Events out = change;
-  auto rest =
-      inquiry::changes_with(source, change.front()->revision(), inquiry::UndoScope::kNearby);
+  auto rest = undo::changes_with(source, change.front()->revision(), undo::UndoScope::kNearby);
   if (rest) out.insert(out.end(), rest->begin(), rest->end());
   std::erase_if(out, [](const kit::EventView& e) { return e.kind() == nullptr; });
   std::ranges::sort(out, {}, &kit::EventView::revision);

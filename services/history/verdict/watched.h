@@ -9,7 +9,7 @@
 
 #include "services/history/diagnosis/finding.h"
 #include "services/history/inquiry/events.h"
-#include "services/history/releases/standing.h"
+#include "services/history/releases/object_state.h"
 
 namespace kubus::kept {
 class Gauges;

@@ -4,7 +4,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
-#include "services/common/host/node/guest_network.h"
+#include "services/common/host/node/pod_network/guest_network.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/controllers/pods.h"
@@ -66,7 +66,7 @@ void Record::lose(const std::string& node, const std::vector<Object>& slices, in
 }
 
 int Record::backends_in(const Object& slice) const {
-  if (!slice || agents::is_guest_dns_slice(slice)) return 0;
+  if (!slice || pod_network::is_guest_dns_slice(slice)) return 0;
   int out = 0;
   for (const auto* endpoint : Elements(slice.as<discovery::v1::EndpointSlice>()->endpoints())) {
     // The store's own endpoints have no node.

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "schemas/lib/token/machine.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/store/allocator/each_object.h"
 
@@ -53,8 +53,8 @@ std::string check_in_cluster(const ip::Range& range, const ip::ClusterRanges& po
 
 std::string check_on_node(const ip::Range& range, const Object& node) {
   std::string name(node.name());
-  auto networks = networks_in(node.annotation(agents::kNetworksAnnotation).value_or(""));
-  if (auto address = agents::internal_address_of(node, range.family()))
+  auto networks = networks_in(node.annotation(pod_network::kNetworksAnnotation).value_or(""));
+  if (auto address = pod_network::internal_address_of(node, range.family()))
     networks.push_back({*address, *address});
   std::string wrong = overlap_with(range, networks, "a network of the node " + name);
   // The allocator takes over ranges of the usual size that an operator has assigned.
@@ -69,7 +69,7 @@ std::string check_machines(const View& view) {
   std::vector<std::string> names;
   each_object(view, schema::builtin_kind("kubus.io", "nodecredentials"), [&](const Object& o) {
     if (!token::is_later_release(o.annotation(token::kReleaseAnnotation).value_or(""),
-                                 agents::kLastReleaseWithOneRange))
+                                 pod_network::kLastReleaseWithOneRange))
       names.emplace_back(o.name());
   });
   if (names.empty()) return "";

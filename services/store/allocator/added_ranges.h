@@ -1,4 +1,5 @@
-// The rules for the cluster's list of added Pod ranges (services/common/host/node/added_ranges.h).
+// The rules for the cluster's list of added Pod ranges
+// (services/common/host/node/pod_network/added_ranges.h).
 #pragma once
 
 #include <string>

@@ -7,7 +7,7 @@
 
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/settings/values.h"
@@ -40,7 +40,7 @@ std::string added_pod_ranges(const View& view) {
   Stored stored = view.find(kNamespaces, "", "kube-system");
   if (!stored) return "";
   return std::string(
-      stored.object(kNamespaces).annotation(agents::kAddedRangesAnnotation).value_or(""));
+      stored.object(kNamespaces).annotation(pod_network::kAddedRangesAnnotation).value_or(""));
 }
 
 Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& ranges,

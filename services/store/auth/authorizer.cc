@@ -13,7 +13,7 @@
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/host/node/refused_rules.h"
+#include "services/common/host/node/refusals/refused_rules.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/pods/last_output.h"
@@ -240,7 +240,7 @@ class FixedRoles final : public Authorizer {
     std::string_view uid = a.name.substr(a.name.rfind('.') + 1);
     return a.kind->builtin_resource() == "events" &&
            (a.verb == Verb::Create || a.verb == Verb::Patch || a.verb == Verb::Delete) &&
-           a.name == agents::refusal_event_name(bus::node_of_agent(a.actor), uid);
+           a.name == refusals::refusal_event_name(bus::node_of_agent(a.actor), uid);
   }
 
   static bool may_kubelet(const Access& a, std::string_view node, const View& view) {

@@ -16,8 +16,8 @@
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/bcrypt.h"
@@ -95,7 +95,7 @@ std::string_view address_in_spec(const json::object& credential) {
 
 Status check_free_address(const Context& ctx, const std::string& name, std::string_view address) {
   std::string owner = owner_of_address(ctx, address, name);
-  if (!owner.empty()) return forbidden(ctx.kind, name, agents::kAddressOfNode + owner);
+  if (!owner.empty()) return forbidden(ctx.kind, name, pod_network::kAddressOfNode + owner);
   if (is_address_of_cluster(ctx, address))
     return forbidden(ctx.kind, name, "its address is loopback, or that of the API or a Service");
   auto api = api_endpoints(ctx);
@@ -113,7 +113,7 @@ Status check_own_move(const Context& ctx, const json::object& before, std::strin
   std::string_view from = address_in_spec(before);
   if (Status s = check_free_address(ctx, name, to); !s) return s;
   auto old = ip::parse_address(from);
-  bool in_tunnel = old && agents::tunnel_range().contains(*old);
+  bool in_tunnel = old && pod_network::tunnel_range().contains(*old);
   auto api = api_endpoints(ctx);
   std::string_view api_names = api ? api->annotation(token::kApiNamesAnnotation).value_or("") : "";
   bool may_move =
@@ -141,7 +141,7 @@ Status check_machine_release(const json::object& credential) {
 Status check_added_pod_ranges(const Context& ctx, const json::object& credential) {
   auto cluster = ctx.lookup.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
   auto added = ip::parse_networks(
-      cluster ? cluster->annotation(agents::kAddedRangesAnnotation).value_or("") : "");
+      cluster ? cluster->annotation(pod_network::kAddedRangesAnnotation).value_or("") : "");
   if (!added || added->empty()) return {};
   std::string name(name_of(credential));
   auto address = ip::parse_address(text_in(object_in(credential, "spec"), "address"));
@@ -151,7 +151,7 @@ Status check_added_pod_ranges(const Context& ctx, const json::object& credential
   }
   const json::object& annotations = object_in(object_in(credential, "metadata"), "annotations");
   if (token::is_later_release(text_in(annotations, token::kReleaseAnnotation),
-                              agents::kLastReleaseWithOneRange))
+                              pod_network::kLastReleaseWithOneRange))
     return {};
   return Error(Code::kInvalid,
                "the cluster has added Pod ranges, which these programs can't use; install " +

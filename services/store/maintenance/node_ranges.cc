@@ -2,9 +2,9 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/node/pod_range.h"
-#include "services/common/host/node/wireguard.h"
 #include "services/store/allocator/each_object.h"
 #include "services/store/maintenance/own_requests.h"
 
@@ -19,7 +19,8 @@ std::string pod_network_in(const View& view) {
   const schema::KindInfo& kind = schema::builtin_kind("", "namespaces");
   Stored cluster = view.find(kind, "", "kube-system");
   if (!cluster) return "";
-  return std::string(cluster.object(kind).annotation(agents::kPodNetworkAnnotation).value_or(""));
+  return std::string(
+      cluster.object(kind).annotation(pod_network::kPodNetworkAnnotation).value_or(""));
 }
 
 }  // namespace
@@ -72,8 +73,8 @@ void NodeRanges::note(const Object& node) {
   set(&waiting_,
       !agents::pod_range_of(node, ip::Family::kV4) && !agents::pod_range_of(node, ip::Family::kV6));
   set(&outdated_,
-      node.annotation(agents::kAddedRangesAnnotation).value_or("") != added_ ||
-          (!network_.empty() && node.annotation(agents::kPodNetworkAnnotation) != network_));
+      node.annotation(pod_network::kAddedRangesAnnotation).value_or("") != added_ ||
+          (!network_.empty() && node.annotation(pod_network::kPodNetworkAnnotation) != network_));
 }
 
 void NodeRanges::arm(bus::Duration delay) {
@@ -92,10 +93,10 @@ void NodeRanges::patch_nodes() {
   for (size_t at = 0; at < names.size(); at += kNodesInRequest) {
     auto part = std::span(names).subspan(at, std::min(kNodesInRequest, names.size() - at));
     intake_.push_own(
-        annotate_nodes(part, agents::kAddedRangesAnnotation, added_, ports_.random.uuid()));
+        annotate_nodes(part, pod_network::kAddedRangesAnnotation, added_, ports_.random.uuid()));
     if (network_.empty()) continue;
     intake_.push_own(
-        annotate_nodes(part, agents::kPodNetworkAnnotation, network_, ports_.random.uuid()));
+        annotate_nodes(part, pod_network::kPodNetworkAnnotation, network_, ports_.random.uuid()));
   }
   arm(kPatchNodesAgain);
 }

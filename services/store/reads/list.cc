@@ -4,7 +4,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/concealed.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/store/auth/guests.h"
 #include "services/store/operation/selection.h"
 #include "services/store/reads/page_text.h"
@@ -100,7 +100,7 @@ Status list_for_flannel(Scope& s, size_t limit) {
   ListPage page;
   if (Status st = select_page(s, {limit, kListPageBytes, false, nullptr}, &page); !st) return st;
   for (Stored& node : page.items)
-    node.bytes = agents::flannel_part_of(node.object(*s.kind)).payload();
+    node.bytes = pod_network::flannel_part_of(node.object(*s.kind)).payload();
   s.out->count = page.items.size();
   fill_outcome(std::move(page), nullptr, s.out);
   return {};

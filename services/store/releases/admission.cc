@@ -33,7 +33,7 @@ std::vector<Object> rivals_of(const ObjectWrite& write, const View& view) {
 // A client submits a Release aside, so that no undo of its command deletes it.
 std::string command_of(std::string_view request_id) {
   std::string out(kit::group_of(request_id));
-  const std::string_view aside = kit::kAsideGroupPrefix;
+  const std::string_view aside = kit::kNoUndoGroupPrefix;
   if (const size_t at = out.find(aside); at != std::string::npos) out.erase(at, aside.size());
   return out;
 }

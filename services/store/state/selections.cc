@@ -6,18 +6,18 @@
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/dns_slices.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/dns_slices.h"
+#include "services/common/host/node/pod_network/node_route.h"
 
 namespace kubus::store {
 namespace {
 
 bool concerns_dns(const Object& before, const Object& now) {
-  return (now && agents::is_dns_slice(now)) || (before && agents::is_dns_slice(before));
+  return (now && pod_network::is_dns_slice(now)) || (before && pod_network::is_dns_slice(before));
 }
 
 bool concerns_routes(const Object& before, const Object& now) {
-  return !before || !now || !agents::same_route(before, now);
+  return !before || !now || !pod_network::same_route(before, now);
 }
 
 // Returns null if there is no ConfigMap, or it lacks the key.
@@ -62,7 +62,7 @@ Object authority_part_of(const Object& config_map) {
 
 constexpr std::array kSelectionRules = {
     SelectionRule{bus::kDnsSelection, "discovery.k8s.io", "endpointslices", concerns_dns},
-    SelectionRule{bus::kNetworkSelection, "", "nodes", concerns_routes, agents::route_part_of,
+    SelectionRule{bus::kNetworkSelection, "", "nodes", concerns_routes, pod_network::route_part_of,
                   "network"},
     SelectionRule{bus::kAuthoritiesSelection, "", "configmaps", concerns_authorities,
                   authority_part_of, "ingress"},

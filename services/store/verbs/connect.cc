@@ -251,7 +251,7 @@ Status connect_to_backups(Scope& s, std::unique_ptr<wire::ConnectT> options) {
     return Error(Code::kConflict,
                  "no machine serves backups to users. On a machine of the control plane, root must "
                  "run `kubus backup --volumes --to DESTINATION --every 6h`, or `kubus backup "
-                 "--users on` if it has a destination");
+                 "users on` if it has a destination");
   }
   s.out->revision = s.view().revision();
   for (const auto& [name, place] : machines) s.out->continue_token.append(name).append(",");

@@ -4,7 +4,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/auth/authorizer.h"
@@ -22,7 +22,7 @@ bool is_cloud_node(const Scope& s, const Draft& draft) {
 void keep_internal_addresses(const Object& before, json::object* node) {
   json::array addresses;
   for (ip::Family family : ip::kFamilies) {
-    if (auto own = agents::internal_address_of(before, family))
+    if (auto own = pod_network::internal_address_of(before, family))
       addresses.push_back(json::object{{"type", "InternalIP"}, {"address", ip::text_of(*own)}});
   }
   json::object& status = make_object(*node, "status");

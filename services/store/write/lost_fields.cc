@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/guest_network.h"
+#include "services/common/host/node/pod_network/guest_network.h"
 #include "services/store/allocator/each_object.h"
 #include "services/store/write/new_kinds.h"
 
@@ -22,7 +22,7 @@ bool names_file_owner(const json::value& v) {
 bool has_machines_of_0_3(Scope& s) {
   bool found = !members_know_late_gateway_kinds(s.env);  // they came with the same release
   each_object(s.view(), schema::builtin_kind("", "nodes"),
-              [&](const Object& node) { found |= agents::predates_guests(node); });
+              [&](const Object& node) { found |= pod_network::predates_guests(node); });
   return found;
 }
 

@@ -13,9 +13,9 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/guest_network.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/guest_network.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/store/allocator/allocator.h"
@@ -55,7 +55,7 @@ const json::object& annotations_in(const json::value& object) {
 json::object reported_in(const json::value& node) {
   json::object out;
   for (const auto& [key, value] : annotations_in(node)) {
-    if (is_wireguard_annotation(key)) out[key] = value;
+    if (pod_network::is_wireguard_annotation(key)) out[key] = value;
   }
   return out;
 }
@@ -67,7 +67,8 @@ std::string_view address_in(const Object& credential) {
 
 bool uses_wireguard(const Scope& s) {
   Object cluster = find(s, schema::builtin_kind("", "namespaces"), "", "kube-system");
-  return cluster && cluster.annotation(kPodNetworkAnnotation) == kWireguardNetwork;
+  return cluster &&
+         cluster.annotation(pod_network::kPodNetworkAnnotation) == pod_network::kWireguardNetwork;
 }
 
 bool is_network_agent(const Scope& s) {
@@ -89,7 +90,7 @@ bool is_wireguard_report(const Scope& s) {
 // A machine has written the text, which an administrator's terminal shows.
 std::string lack_in(std::string_view support) {
   constexpr size_t kMaxLength = 200;
-  if (support == kHasWireguard) return "";
+  if (support == pod_network::kHasWireguard) return "";
   if (support.empty()) return "its programs are too old";
   std::string out(support.substr(0, kMaxLength));
   std::ranges::replace_if(
@@ -119,26 +120,26 @@ bool turns_guests_on(const json::value& settings) {
 // Each of the following functions returns why the write is refused; "" if it isn't.
 
 std::string wrong_with_guest(const Scope& s, const Draft& draft) {
-  if (uses_wireguard(s)) return kGuestsExcludeWireguard;
+  if (uses_wireguard(s)) return pod_network::kGuestsExcludeWireguard;
   if (s.env.allocator.pod_ranges().v6) return "a dual-stack cluster can't have guests";
   if (!added_pod_ranges(s.view()).empty())
     return "the cluster has added Pod ranges, and a guest's Flannel supports only one range";
   auto address = ip::parse_address(text_in(object_in(draft.now, "spec"), "address"));
   std::string wrong;
   each_object(s.view(), nodes(), [&](const Object& node) {
-    if (address && wrong.empty()) wrong = obstacle_to_guest(node, *address);
+    if (address && wrong.empty()) wrong = pod_network::obstacle_to_guest(node, *address);
   });
   return wrong;
 }
 
 std::string wrong_with_settings(const Scope& s, const Draft& draft) {
   bool begins = turns_guests_on(draft.now) && !turns_guests_on(draft.old);
-  return begins && uses_wireguard(s) ? kGuestsExcludeWireguard : "";
+  return begins && uses_wireguard(s) ? pod_network::kGuestsExcludeWireguard : "";
 }
 
 std::string wrong_with_ranges(const Scope& s, const Draft& draft) {
-  if (text_in(annotations_in(draft.now), kAddedRangesAnnotation) ==
-      text_in(annotations_in(draft.old), kAddedRangesAnnotation))
+  if (text_in(annotations_in(draft.now), pod_network::kAddedRangesAnnotation) ==
+      text_in(annotations_in(draft.old), pod_network::kAddedRangesAnnotation))
     return "";
   std::string names = guest_names(s);
   return names.empty() ? "" : "Flannel on these guests supports only one Pod range: " + names;
@@ -146,14 +147,17 @@ std::string wrong_with_ranges(const Scope& s, const Draft& draft) {
 
 std::string obstacle_to_wireguard(const Scope& s) {
   if (std::string names = guest_names(s); !names.empty())
-    return fmt::format("{}. Remove {} with `kubus node remove`", kGuestsExcludeWireguard, names);
+    return fmt::format("{}. Remove {} with `kubus node remove`",
+                       pod_network::kGuestsExcludeWireguard, names);
   Object shared = find(s, *settings::key().kind, "", settings::key().name);
   if (shared && turns_guests_on(codec::to_value(shared.kind(), shared.bytes())))
-    return fmt::format("{}. Run `kubus up --restart --guests off`", kGuestsExcludeWireguard);
+    return fmt::format("{}. Run `kubus up --restart --guests off`",
+                       pod_network::kGuestsExcludeWireguard);
   std::vector<std::string> lacks;
   auto check = [&](const Object& node, const Object& credential) {
-    auto support = node ? node.annotation(kWireguardSupportAnnotation) : std::nullopt;
-    if (!support && credential) support = credential.annotation(kWireguardSupportAnnotation);
+    auto support = node ? node.annotation(pod_network::kWireguardSupportAnnotation) : std::nullopt;
+    if (!support && credential)
+      support = credential.annotation(pod_network::kWireguardSupportAnnotation);
     std::string lack = lack_in(support.value_or(""));
     if (!lack.empty())
       lacks.push_back(fmt::format("{} ({})", (node ? node : credential).name(), lack));
@@ -175,7 +179,8 @@ std::string obstacle_to_wireguard(const Scope& s) {
 std::string obstacle_to_plain(const Scope& s) {
   std::vector<std::string> names;
   each_object(s.view(), credentials(), [&](const Object& credential) {
-    if (credential.annotation(kBehindNatAnnotation)) names.emplace_back(credential.name());
+    if (credential.annotation(pod_network::kBehindNatAnnotation))
+      names.emplace_back(credential.name());
   });
   if (names.empty()) return "";
   return "these machines are behind NAT, and need WireGuard: " + first_of(std::move(names)) +
@@ -183,13 +188,14 @@ std::string obstacle_to_plain(const Scope& s) {
 }
 
 std::string wrong_with_switch(const Scope& s, const Draft& draft) {
-  const json::value& now = value_in(annotations_in(draft.now), kPodNetworkAnnotation);
-  if (now == value_in(annotations_in(draft.old), kPodNetworkAnnotation)) return "";
+  const json::value& now = value_in(annotations_in(draft.now), pod_network::kPodNetworkAnnotation);
+  if (now == value_in(annotations_in(draft.old), pod_network::kPodNetworkAnnotation)) return "";
   if (!has_all_rights(s)) return "only somebody with all rights can switch the Pod network";
-  if (now == kWireguardNetwork) return obstacle_to_wireguard(s);
-  if (now == kPlainNetwork) return obstacle_to_plain(s);
+  if (now == pod_network::kWireguardNetwork) return obstacle_to_wireguard(s);
+  if (now == pod_network::kPlainNetwork) return obstacle_to_plain(s);
   return fmt::format("the annotation {} must be {} or {}; `kubus up --network` sets it",
-                     kPodNetworkAnnotation, kWireguardNetwork, kPlainNetwork);
+                     pod_network::kPodNetworkAnnotation, pod_network::kWireguardNetwork,
+                     pod_network::kPlainNetwork);
 }
 
 // The gateway and the controllers reach a machine behind NAT through their own node's tunnel.
@@ -207,18 +213,23 @@ std::string wrong_with_join(const Scope& s, Draft* draft) {
       token::token_of_user(kubus::text_of(s.caller.identity->user())).empty())
     return "";
   const json::object& given = annotations_in(draft->now);
-  bool behind_nat = given.contains(kBehindNatAnnotation);
+  bool behind_nat = given.contains(pod_network::kBehindNatAnnotation);
   if (!uses_wireguard(s))
-    return behind_nat || given.contains(kPodNetworkAnnotation) ? kUsesNoWireguard : "";
-  if (std::string lack = lack_in(text_in(given, kWireguardSupportAnnotation)); !lack.empty())
+    return behind_nat || given.contains(pod_network::kPodNetworkAnnotation)
+               ? pod_network::kUsesNoWireguard
+               : "";
+  if (std::string lack = lack_in(text_in(given, pod_network::kWireguardSupportAnnotation));
+      !lack.empty())
     return "the cluster uses WireGuard, which this machine can't: " + lack;
   auto address = ip::parse_address(text_in(object_in(draft->now, "spec"), "address"));
-  if (behind_nat && !(address && tunnel_range().contains(*address)))
-    return "the address of a machine behind NAT must be in " + ip::cidr_of(tunnel_range());
+  if (behind_nat && !(address && pod_network::tunnel_range().contains(*address)))
+    return "the address of a machine behind NAT must be in " +
+           ip::cidr_of(pod_network::tunnel_range());
   if (behind_nat && !control_plane_has_tunnels(s))
     return "it is behind NAT, where a control plane with --no-node can't reach it";
   json::object& metadata = make_object(draft->now.get_object(), "metadata");
-  make_object(metadata, "annotations")[kPodNetworkAnnotation] = kWireguardNetwork;
+  make_object(metadata, "annotations")[pod_network::kPodNetworkAnnotation] =
+      pod_network::kWireguardNetwork;
   return "";
 }
 
@@ -227,20 +238,23 @@ std::string wrong_with_report(const Scope& s, const Draft& draft) {
   if (!is_wireguard_report(s)) return "a network agent can change only its own annotations";
   json::object now = reported_in(draft.now);
   if (now.empty()) return "";
-  std::string_view address = text_in(now, kTunnelAddressAnnotation);
-  WireguardPeer peer = parse_wireguard_peer(text_in(now, kWireguardKeyAnnotation),
-                                            text_in(now, kWireguardPortAnnotation), address,
-                                            text_in(now, kLocalAddressAnnotation));
-  if (peer.key.empty() || text_in(now, kUnreachedAnnotation).size() > kMaxUnreachedBytes)
+  std::string_view address = text_in(now, pod_network::kTunnelAddressAnnotation);
+  pod_network::WireguardPeer peer = pod_network::parse_wireguard_peer(
+      text_in(now, pod_network::kWireguardKeyAnnotation),
+      text_in(now, pod_network::kWireguardPortAnnotation), address,
+      text_in(now, pod_network::kLocalAddressAnnotation));
+  if (peer.key.empty() ||
+      text_in(now, pod_network::kUnreachedAnnotation).size() > kMaxUnreachedBytes)
     return "its WireGuard key, port, addresses or unreached nodes are malformed";
   Object credential = find(s, credentials(), "", draft.name);
-  bool behind_nat = credential && credential.annotation(kBehindNatAnnotation);
+  bool behind_nat = credential && credential.annotation(pod_network::kBehindNatAnnotation);
   if (address != (behind_nat ? address_in(credential) : std::string_view()))
     return "its address in the tunnel isn't the one with which it joined";
-  if (text_in(annotations_in(draft.old), kWireguardKeyAnnotation) == peer.key) return "";
+  if (text_in(annotations_in(draft.old), pod_network::kWireguardKeyAnnotation) == peer.key)
+    return "";
   std::string wrong;
   each_object(s.view(), nodes(), [&](const Object& other) {
-    if (other.annotation(kWireguardKeyAnnotation) == peer.key)
+    if (other.annotation(pod_network::kWireguardKeyAnnotation) == peer.key)
       wrong = fmt::format("its WireGuard key is that of the node {}", other.name());
   });
   return wrong;

@@ -5,7 +5,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/guards/standing.h"
@@ -239,7 +239,7 @@ Step check_pod_ranges(Scope& s, Draft* draft) {
   if (draft->name != "kube-system" || draft->kind->builtin_resource() != "namespaces") return {};
   auto list_in = [](const json::value& ns) {
     return text_in(object_in(object_in(ns, "metadata"), "annotations"),
-                   agents::kAddedRangesAnnotation);
+                   pod_network::kAddedRangesAnnotation);
   };
   std::string_view before = list_in(draft->old), now = list_in(draft->now);
   if (before == now) return {};
@@ -251,7 +251,8 @@ Step check_pod_ranges(Scope& s, Draft* draft) {
   if (wrong.empty() && !members_write_selections(s.env))
     wrong = "machines of the control plane run an earlier release; run `kubus upgrade` first";
   if (wrong.empty()) return {};
-  std::string field = std::string("metadata.annotations[") + agents::kAddedRangesAnnotation + "]";
+  std::string field =
+      std::string("metadata.annotations[") + pod_network::kAddedRangesAnnotation + "]";
   return Error(Code::kInvalid, "Namespace \"kube-system\" is invalid: " + field + ": " + wrong,
                {{"FieldValueInvalid", wrong, field}});
 }

@@ -90,9 +90,9 @@ class CustomObjects : public ::testing::Test, public inquiry::Source {
   std::string undo(uint64_t revision) {
     std::string out;
     for (bool dry_run : {true, false}) {
-      auto plan = inquiry::plan_undo(*this, revision, inquiry::UndoScope::kCommand);
+      auto plan = undo::plan_undo(*this, revision, undo::UndoScope::kCommand);
       if (!plan) return plan.error().message;
-      Status done = (dry_run ? inquiry::dry_run_undo : inquiry::execute_undo)(*this, &*plan);
+      Status done = (dry_run ? undo::dry_run_undo : undo::execute_undo)(*this, &*plan);
       if (!done) return done.error().message;
       for (const auto& step : plan->steps) out += step.lost ? step.note : "";
     }

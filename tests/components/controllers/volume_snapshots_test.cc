@@ -141,9 +141,9 @@ class VolumeSnapshots : public ::testing::Test, public inquiry::Source {
   }
   // Returns what doesn't return.
   std::string undo(uint64_t revision) {
-    auto plan = inquiry::plan_undo(*this, revision, inquiry::UndoScope::kCommand);
+    auto plan = undo::plan_undo(*this, revision, undo::UndoScope::kCommand);
     if (!plan) return plan.error().message;
-    if (Status s = inquiry::execute_undo(*this, &*plan); !s) return s.error().message;
+    if (Status s = undo::execute_undo(*this, &*plan); !s) return s.error().message;
     w_.run(std::chrono::seconds(12));
     take_all();
     std::string out;

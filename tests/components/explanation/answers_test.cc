@@ -409,11 +409,10 @@ TEST_F(Why, PointsToHelmForItsChanges) {
              kit::merge_patch_request(key("secrets", "sh.helm.release.v1.shop.v2"),
                                       R"({"metadata":{"labels":{"status":"deployed"}}})", helm)));
   UserSource source(w_, "ann"), stranger(w_, "vic");
-  auto last = inquiry::last_change_by_person_in(source, "default");
+  auto last = undo::last_change_by_person_in(source, "default");
   ASSERT_FALSE(last);
   EXPECT_THAT(last.error().message, HasSubstr("`helm rollback shop -n default`"));
-  EXPECT_EQ(inquiry::last_change_by_person_in(stranger, "kube-system").error().code,
-            Code::kForbidden);
+  EXPECT_EQ(undo::last_change_by_person_in(stranger, "kube-system").error().code, Code::kForbidden);
   crash_new_pod("new");
   Explanation answer = why();
   EXPECT_EQ(answer.cause.value_or(Change()).revision, broke);
@@ -444,9 +443,9 @@ TEST_F(Why, SaysThatAnUndoWouldNameADeletedObject) {
   uint64_t broke = set_container("ann", "env", parse(R"([{"name":"PORT","value":"80B0"}])"));
   remove("ann", "configmaps", "settings");
   UserSource source(w_, "ann");
-  auto plan = inquiry::plan_undo(source, broke);
+  auto plan = undo::plan_undo(source, broke);
   ASSERT_TRUE(plan);
-  Status complete = inquiry::check_complete(*plan, "incomplete");
+  Status complete = undo::check_complete(*plan, "incomplete");
   ASSERT_FALSE(complete);
   EXPECT_THAT(complete.error().message,
               HasSubstr("`kubus undo configmap/settings` brings it back"));
@@ -526,12 +525,11 @@ TEST(WhyText, KeepsSentencesWhole) {
 TEST_F(Why, CountsNoCompanionOfANamespaceAsAPersonsChange) {
   done(w_.create_as("ann", "namespaces", "", R"({"metadata":{"name":"shop"}})"));
   UserSource source(w_, "ann");
-  auto last = inquiry::last_change_by_person_in(source, "shop");
+  auto last = undo::last_change_by_person_in(source, "shop");
   ASSERT_TRUE(last);
   EXPECT_EQ(std::to_string(*last),
             w_.get("namespaces", "", "shop").text("metadata.resourceVersion"));
-  EXPECT_FALSE(
-      inquiry::last_change_by_person(source, {&kind("serviceaccounts"), "shop", "default"}));
+  EXPECT_FALSE(undo::last_change_by_person(source, {&kind("serviceaccounts"), "shop", "default"}));
 }
 
 TEST_F(Why, NamesTheKeyOfASecretAndOnlyToItsReaders) {

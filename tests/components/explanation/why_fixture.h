@@ -161,8 +161,8 @@ class Why : public testing::Test {
 
   void undo(const char* user, uint64_t revision) {
     UserSource source(w_, user);
-    auto plan = inquiry::plan_undo(source, revision);
-    ASSERT_TRUE(plan && inquiry::execute_undo(source, &*plan));
+    auto plan = undo::plan_undo(source, revision);
+    ASSERT_TRUE(plan && undo::execute_undo(source, &*plan));
     wait(3);
   }
   void expect_reverted(uint64_t revision, const char* by, const char* advice) {

@@ -4,7 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/store/testing/store_fixture.h"
 
 namespace kubus::store::testing {
@@ -26,7 +26,7 @@ Got annotate(StoreWorld& w, const char* resource, const char* name, const char* 
 }
 
 Got set_added(StoreWorld& w, const std::string& list) {
-  return annotate(w, "namespaces", "kube-system", agents::kAddedRangesAnnotation, list);
+  return annotate(w, "namespaces", "kube-system", pod_network::kAddedRangesAnnotation, list);
 }
 
 std::string ranges_of(StoreWorld& w, const char* node) {
@@ -36,7 +36,7 @@ std::string ranges_of(StoreWorld& w, const char* node) {
 std::string list_on(StoreWorld& w, const char* node) {
   boost::json::value all = w.get("nodes", "", node).at("metadata.annotations");
   const auto* list =
-      all.is_object() ? all.get_object().if_contains(agents::kAddedRangesAnnotation) : nullptr;
+      all.is_object() ? all.get_object().if_contains(pod_network::kAddedRangesAnnotation) : nullptr;
   return list ? std::string(list->as_string()) : "";
 }
 
@@ -52,7 +52,7 @@ TEST(AddedRanges, WaitingNodesGetARangeAndAllNodesTheList) {
   w.restart();
   EXPECT_EQ(w.create_node("e").text("spec.podCIDR"), "");
   ASSERT_TRUE(w.remove("nodes", "", "b"));
-  ASSERT_TRUE(annotate(w, "nodes", "a", agents::kAddedRangesAnnotation, "0.0.0.0/0"));
+  ASSERT_TRUE(annotate(w, "nodes", "a", pod_network::kAddedRangesAnnotation, "0.0.0.0/0"));
   w.world.run_for(std::chrono::seconds(3));
   EXPECT_EQ(ranges_of(w, "d"), R"(["10.9.0.0/24"])");
   for (const char* name : {"a", "e"}) EXPECT_EQ(list_on(w, name), "10.9.0.0/23");
@@ -102,7 +102,7 @@ TEST(AddedRanges, BadListsAreRefused) {
   StoreWorld w;
   ASSERT_TRUE(w.create("nodes", "", R"({"metadata":{"name":"a"},"spec":{"podCIDR":"10.7.0.0/22"},
       "status":{"addresses":[{"type":"InternalIP","address":"10.5.0.1"}]}})"));
-  ASSERT_TRUE(annotate(w, "nodes", "a", agents::kNetworksAnnotation, "10.6.0.0/24"));
+  ASSERT_TRUE(annotate(w, "nodes", "a", pod_network::kNetworksAnnotation, "10.6.0.0/24"));
   const std::string first = "10.9.0.0/16";
   ASSERT_TRUE(set_added(w, first));
   std::string many = first;

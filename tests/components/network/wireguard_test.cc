@@ -42,7 +42,7 @@ struct WireguardTest : ::testing::Test {
   }
   Got set_network(const json::value& value) {
     json::object annotations;
-    annotations[kPodNetworkAnnotation] = value;
+    annotations[pod_network::kPodNetworkAnnotation] = value;
     Got got = w.patch("namespaces", "", "kube-system", patch_of(annotations));
     w.world.run_for(seconds(1));
     return got;
@@ -59,10 +59,10 @@ struct WireguardTest : ::testing::Test {
   }
   // `support`: "" for earlier programs. Addresses of the tunnel are those of machines behind NAT.
   Got join(const std::string& name, const std::string& address,
-           const std::string& support = kHasWireguard) {
+           const std::string& support = pod_network::kHasWireguard) {
     json::object annotations{{token::kReleaseAnnotation, version()}};
-    if (!support.empty()) annotations[kWireguardSupportAnnotation] = support;
-    if (address.starts_with("198.")) annotations[kBehindNatAnnotation] = "true";
+    if (!support.empty()) annotations[pod_network::kWireguardSupportAnnotation] = support;
+    if (address.starts_with("198.")) annotations[pod_network::kBehindNatAnnotation] = "true";
     json::object credential{{"metadata", {{"name", name}, {"annotations", annotations}}},
                             {"spec",
                              {{"address", address},
@@ -77,9 +77,9 @@ struct WireguardTest : ::testing::Test {
     return got;
   }
   Got publish(const std::string& name, char letter, const std::string& address = "") {
-    json::object annotations{{kWireguardKeyAnnotation, key_of(letter)},
-                             {kWireguardPortAnnotation, "4228"}};
-    if (!address.empty()) annotations[kTunnelAddressAnnotation] = address;
+    json::object annotations{{pod_network::kWireguardKeyAnnotation, key_of(letter)},
+                             {pod_network::kWireguardPortAnnotation, "4228"}};
+    if (!address.empty()) annotations[pod_network::kTunnelAddressAnnotation] = address;
     return annotate(name, annotations, "network:" + name);
   }
   std::string note(const char* name, const char* key) {
@@ -121,17 +121,18 @@ TEST_F(WireguardTest, TheSwitchNamesTheMachinesInItsWay) {
   EXPECT_THAT(set_network("wireguard").message(),
               HasSubstr("bare (wg is not installed), old (its programs are too old)"));
   for (const std::string name : {"old", "bare"})
-    ASSERT_TRUE(annotate(name, {{kWireguardSupportAnnotation, "yes"}}, "kubelet:" + name));
+    ASSERT_TRUE(
+        annotate(name, {{pod_network::kWireguardSupportAnnotation, "yes"}}, "kubelet:" + name));
   ASSERT_TRUE(set_network("wireguard"));
-  EXPECT_EQ(note("old", kPodNetworkAnnotation), "wireguard");
+  EXPECT_EQ(note("old", pod_network::kPodNetworkAnnotation), "wireguard");
   EXPECT_THAT(join("older", "10.0.0.4", "").message(), HasSubstr("too old"));
   EXPECT_THAT(set_network(nullptr).message(), HasSubstr("must be wireguard or plain"));
   ASSERT_TRUE(join("c", "198.19.0.3"));
   EXPECT_THAT(set_network("plain").message(), HasSubstr("need WireGuard: c."));
   ASSERT_TRUE(w.remove("nodecredentials", "", "c"));
   ASSERT_TRUE(set_network("plain"));
-  EXPECT_EQ(note("old", kPodNetworkAnnotation), "plain");
-  EXPECT_THAT(join("d", "198.19.0.4").message(), HasSubstr(kUsesNoWireguard));
+  EXPECT_EQ(note("old", pod_network::kPodNetworkAnnotation), "plain");
+  EXPECT_THAT(join("d", "198.19.0.4").message(), HasSubstr(pod_network::kUsesNoWireguard));
 }
 
 TEST_F(WireguardTest, OnlyAllRightsSwitchIt) {
@@ -139,7 +140,8 @@ TEST_F(WireguardTest, OnlyAllRightsSwitchIt) {
   w.grant("bob", "", "all", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
   auto request = [] {
     return kit::merge_patch_request({&store::testing::kind("namespaces"), "", "kube-system"},
-                                    patch_of({{kPodNetworkAnnotation, "wireguard"}}), {});
+                                    patch_of({{pod_network::kPodNetworkAnnotation, "wireguard"}}),
+                                    {});
   };
   EXPECT_THAT(w.as("ann", request()).message(), HasSubstr("all rights"));
   EXPECT_TRUE(w.as("bob", request()));
@@ -157,7 +159,7 @@ TEST_F(WireguardTest, ANodeClaimsNeitherKeyNorAddressOfAnother) {
   EXPECT_THAT(publish("c", 'C', "198.19.0.4").message(), HasSubstr("with which it joined"));
   EXPECT_THAT(publish("b", ' ').message(), HasSubstr("malformed"));
   EXPECT_THAT(set_address("b", "198.19.0.3", "kubelet:b").message(), HasSubstr("InternalIP"));
-  json::object other_key{{kWireguardKeyAnnotation, key_of('X')}};
+  json::object other_key{{pod_network::kWireguardKeyAnnotation, key_of('X')}};
   EXPECT_EQ(annotate("c", other_key, "network:b").code(), Code::kForbidden);
   for (const char* actor : {"admin", "kubelet:c"})
     EXPECT_THAT(annotate("c", other_key, actor).message(), HasSubstr("only its own network agent"));
@@ -166,7 +168,7 @@ TEST_F(WireguardTest, ANodeClaimsNeitherKeyNorAddressOfAnother) {
               HasSubstr("only its own"));
   json::object made{{"metadata", {{"name", "e"}, {"annotations", other_key}}}};
   ASSERT_TRUE(w.create("nodes", "", json::serialize(made)));
-  EXPECT_EQ(note("e", kWireguardKeyAnnotation), "");
+  EXPECT_EQ(note("e", pod_network::kWireguardKeyAnnotation), "");
 }
 
 TEST_F(WireguardTest, APartOfAnotherNodesRangeLeadsToNoPeer) {
@@ -184,7 +186,7 @@ TEST_F(WireguardTest, PeersFollowTheKeysAndRoutesDontWaitForThem) {
   ASSERT_TRUE(join("b", "10.0.0.2"));
   ASSERT_TRUE(join("c", "198.19.0.3"));
   start("a");
-  EXPECT_EQ(note("a", kWireguardKeyAnnotation), key_of('Z'));
+  EXPECT_EQ(note("a", pod_network::kWireguardKeyAnnotation), key_of('Z'));
   EXPECT_TRUE(device.state.peers.empty());
   for (const char* pods : {"10.244.0.0/16", "10.244.1.0/24", "10.244.2.0/24"})
     EXPECT_EQ(kernel.state.routes[testing::range(pods)], (Route{"wg", {}, 1420})) << pods;
@@ -204,7 +206,7 @@ TEST_F(WireguardTest, PeersFollowTheKeysAndRoutesDontWaitForThem) {
   EXPECT_EQ(addresses_of('C'), "no peer");
   EXPECT_FALSE(kernel.state.routes.contains(testing::range("198.19.0.3/32")));
   start("a", false);
-  EXPECT_EQ(note("a", kWireguardKeyAnnotation), "");
+  EXPECT_EQ(note("a", pod_network::kWireguardKeyAnnotation), "");
 }
 
 TEST_F(WireguardTest, ARestartWithoutTheStoreRestoresThePeers) {
@@ -224,10 +226,10 @@ TEST_F(WireguardTest, ARestartWithoutTheStoreRestoresThePeers) {
 TEST_F(WireguardTest, NoKeyIsPublishedWhileTheTunnelFails) {
   device.broken = "wg is not installed";
   start("a");
-  EXPECT_EQ(note("a", kWireguardKeyAnnotation), "");
+  EXPECT_EQ(note("a", pod_network::kWireguardKeyAnnotation), "");
   device.broken.clear();
   w.world.run_for(seconds(2));
-  EXPECT_EQ(note("a", kWireguardKeyAnnotation), key_of('Z'));
+  EXPECT_EQ(note("a", pod_network::kWireguardKeyAnnotation), key_of('Z'));
 }
 
 TEST_F(WireguardTest, AMachineBehindNatReportsWhoDoesntAnswer) {
@@ -236,17 +238,17 @@ TEST_F(WireguardTest, AMachineBehindNatReportsWhoDoesntAnswer) {
   ASSERT_TRUE(join("d", "198.19.0.4"));
   ASSERT_TRUE(publish("a", 'A'));
   ASSERT_TRUE(publish("d", 'D', "198.19.0.4"));
-  ASSERT_TRUE(annotate("d", {{kLocalAddressAnnotation, "192.168.1.4"}}, "network:d"));
+  ASSERT_TRUE(annotate("d", {{pod_network::kLocalAddressAnnotation, "192.168.1.4"}}, "network:d"));
   device.source = testing::ip("192.168.1.3");
   start("c", true, testing::ip("198.19.0.3"));
-  EXPECT_EQ(note("c", kLocalAddressAnnotation), "192.168.1.3");
+  EXPECT_EQ(note("c", pod_network::kLocalAddressAnnotation), "192.168.1.3");
   EXPECT_EQ(device.state.peers[key_of('D')].endpoint, "192.168.1.4:4228");
   EXPECT_TRUE(device.state.peers[key_of('A')].keepalive);
   device.state.received[key_of('A')] = 92;
   w.world.run_for(seconds(10));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "d");
+  EXPECT_EQ(note("c", pod_network::kUnreachedAnnotation), "d");
   w.world.run_for(seconds(40));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "*,a,d");
+  EXPECT_EQ(note("c", pod_network::kUnreachedAnnotation), "*,a,d");
   // After a change of its address, it sets the endpoints again, once.
   int changes = device.changes;
   device.source = testing::ip("192.168.1.99");
@@ -262,19 +264,20 @@ TEST_F(WireguardTest, OnlySilenceOfAllMachinesOutsideOfNatMeansABlockedTunnel) {
   ASSERT_TRUE(publish("d", 'D', "198.19.0.4"));
   start("c", true, testing::ip("198.19.0.3"));
   w.world.run_for(seconds(20));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "a,d") << "the first handshake may take that long";
+  EXPECT_EQ(note("c", pod_network::kUnreachedAnnotation), "a,d")
+      << "the first handshake may take that long";
   device.state.received[key_of('D')] = 92;
   w.world.run_for(seconds(20));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "*,a");
+  EXPECT_EQ(note("c", pod_network::kUnreachedAnnotation), "*,a");
   device.state.received[key_of('A')] = 92;
   w.world.run_for(seconds(6));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "");
+  EXPECT_EQ(note("c", pod_network::kUnreachedAnnotation), "");
   // After an outage of the control plane, the tunnel gets its time again.
   w.host("agent").cut(true);
   w.world.run_for(seconds(120));
   w.host("agent").cut(false);
   w.world.run_for(seconds(20));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "a,d");
+  EXPECT_EQ(note("c", pod_network::kUnreachedAnnotation), "a,d");
 }
 
 }  // namespace

@@ -161,9 +161,9 @@ TEST_F(Old, only_decisions_and_problems_are_kept_and_no_value_of_a_secret) {
   w.restart();
   EXPECT_EQ(kept(), expected);
   EXPECT_FALSE(holds("correct-horse") || holds("battery-staple"));
-  auto plan = inquiry::plan_undo(ann, expected[3]);
+  auto plan = undo::plan_undo(ann, expected[3]);
   ASSERT_TRUE(plan) << plan.error().message;
-  EXPECT_FALSE(inquiry::has_steps(*plan));
+  EXPECT_FALSE(undo::has_steps(*plan));
 }
 
 TEST_F(Old, history_blame_and_undo_reach_them_and_blame_nobody_for_what_was_not_kept) {
@@ -197,10 +197,10 @@ TEST_F(Old, history_blame_and_undo_reach_them_and_blame_nobody_for_what_was_not_
   inquiry::Point then{.time_ns = inquiry::time_of(all, Revision(second)).value()};
   EXPECT_EQ(inquiry::revision_of(all, then).value(), Revision(second));
   EXPECT_FALSE(inquiry::revision_of(ann, then));
-  EXPECT_FALSE(inquiry::plan_undo(ann, other));
-  auto plan = inquiry::plan_undo(ann, second);
+  EXPECT_FALSE(undo::plan_undo(ann, other));
+  auto plan = undo::plan_undo(ann, second);
   ASSERT_TRUE(plan) << plan.error().message;
-  ASSERT_TRUE(inquiry::execute_undo(ann, &*plan));
+  ASSERT_TRUE(undo::execute_undo(ann, &*plan));
   EXPECT_EQ(w.get("configmaps", "default", "db").at("data"), parse(R"({"a":"1","b":"1","c":"1"})"));
   set(kSystem, "d", "1");
   set(kSystem, "e", "1");
@@ -214,9 +214,9 @@ TEST_F(Old, a_deletion_can_be_undone) {
   uint64_t deletion = w.remove("configmaps", "default", "db").revision();
   renew();
   compact();
-  auto plan = inquiry::plan_undo(ann, deletion);
+  auto plan = undo::plan_undo(ann, deletion);
   ASSERT_TRUE(plan) << plan.error().message;
-  ASSERT_TRUE(inquiry::execute_undo(ann, &*plan));
+  ASSERT_TRUE(undo::execute_undo(ann, &*plan));
   EXPECT_EQ(w.get("configmaps", "default", "db").text("data.a"), "1");
 }
 

@@ -222,7 +222,7 @@ TEST_F(Summaries, APodThatOnlyPullsAnImageIsNotInTheOverview) {
     metadata["name"] = name;
     if (describes) metadata["annotations"].emplace_object()["kubus.io/describe-images"] = "true";
     auto request = kit::create_request(schema::builtin_kind("", "pods"), "shop", pod, {});
-    if (describes) request->id = kit::id_in_group(std::string(kit::kAsideGroupPrefix) + "1");
+    if (describes) request->id = kit::id_in_group(std::string(kit::kNoUndoGroupPrefix) + "1");
     ok(w_.as("ann", *std::move(request)));
   };
   create("pull-db", true);

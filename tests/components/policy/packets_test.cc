@@ -301,8 +301,8 @@ class PolicyPackets : public testing::Test {
   SpoilingNftables nftables{ports.workers};
   std::unique_ptr<controllers::testing::Process> controllers;
   std::unique_ptr<proxy::Enforcer> enforcer;
-  std::string kept;                // the enforcer's copy of its table
-  agents::AddressedPods recorded;  // the kubelet's
+  std::string kept;                     // the enforcer's copy of its table
+  pod_network::AddressedPods recorded;  // the kubelet's
   std::vector<int> files_;
 };
 bool PolicyPackets::separate_ = false;

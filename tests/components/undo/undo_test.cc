@@ -64,13 +64,14 @@ class Reader : public Source {
 };
 
 // Does what `kubus undo` and then `kubus undo --yes` do. Returns "", or what they complain about.
-std::string undo(Source& source, uint64_t revision, UndoScope scope = UndoScope::kCommand) {
+std::string undo(Source& source, uint64_t revision,
+                 undo::UndoScope scope = undo::UndoScope::kCommand) {
   std::string problems[2];
   for (bool dry_run : {true, false}) {
-    auto plan = plan_undo(source, revision, scope);
+    auto plan = undo::plan_undo(source, revision, scope);
     if (!plan) return plan.error().message;
-    Status s = dry_run ? dry_run_undo(source, &*plan) : execute_undo(source, &*plan);
-    if (s) s = check_complete(*plan, "lost");
+    Status s = dry_run ? undo::dry_run_undo(source, &*plan) : undo::execute_undo(source, &*plan);
+    if (s) s = undo::check_complete(*plan, "lost");
     if (!s) problems[dry_run ? 0 : 1] = s.error().message;
   }
   EXPECT_EQ(problems[0], problems[1]) << "the dry run must predict the result";
@@ -92,7 +93,7 @@ class UndoWithStore : public ::testing::Test {
   Got apply(const char* resource, const json::value& manifest, const std::string& group = "",
             const std::string& user = "", bool force = false) {
     wire::RequestT r =
-        ApiWorld::request(wire::Verb::Apply, resource, kNs, metadata_text(manifest, "name"));
+        ApiWorld::request(wire::Verb::Apply, resource, kNs, undo::metadata_text(manifest, "name"));
     json::object object = manifest.as_object();
     object["apiVersion"] = kind(resource).api_version();
     object["kind"] = kind(resource).kind;
@@ -310,9 +311,9 @@ TEST_P(EveryKind, ReturnsToTheStateBeforeEachChange) {
   constexpr int kEdits = 20, kAttempts = 400;
   json::value sample = sample_of(*GetParam());
   ASSERT_FALSE(sample.is_null()) << "add an object to objects.jsonl, or a reason to kExcluded";
-  name = metadata_text(sample, "name");
+  name = undo::metadata_text(sample, "name");
   sample.at("metadata").as_object()["labels"] = {{"a", "b"}, {"c", "d"}};
-  erase_members(&sample, {"spec"}, {"volumeName"});  // there is no such volume
+  undo::erase_members(&sample, {"spec"}, {"volumeName"});  // there is no such volume
   uint64_t creation = revision_of(w.create(resource, ns, json::serialize(sample)));
   ASSERT_FALSE(HasFailure());
 
@@ -323,7 +324,7 @@ TEST_P(EveryKind, ReturnsToTheStateBeforeEachChange) {
   ASSERT_FALSE(current().is_null());
   // The selector of a Job has its uid.
   auto comparable = [&](const json::value& v) {
-    return resource == "jobs" ? recreated(v, *GetParam()) : state_of(v);
+    return resource == "jobs" ? undo::recreated(v, *GetParam()) : state_of(v);
   };
   EXPECT_EQ(comparable(current()), comparable(before));
 
@@ -335,7 +336,7 @@ TEST_P(EveryKind, ReturnsToTheStateBeforeEachChange) {
 
   EXPECT_EQ(undo(admin, creation), "");
   json::value left = current();
-  EXPECT_TRUE(left.is_null() || !metadata_text(left, "deletionTimestamp").empty());
+  EXPECT_TRUE(left.is_null() || !undo::metadata_text(left, "deletionTimestamp").empty());
 }
 
 std::vector<const schema::KindInfo*> tested_kinds() {
@@ -363,7 +364,7 @@ TEST_F(UndoWithStore, RevertsAllRequestsOfACommandAndNoOthers) {
   uint64_t last = revision_of(apply("configmaps", config("c", "2"), "one"));
   ASSERT_TRUE(apply("configmaps", config("d", "2"), "one"));
   w.world.run_for(std::chrono::seconds(30));
-  EXPECT_EQ(undo(admin, last, UndoScope::kRequest), "");
+  EXPECT_EQ(undo(admin, last, undo::UndoScope::kRequest), "");
   EXPECT_EQ(value("b") + value("c") + value("d"), "2(none)2");
   EXPECT_EQ(undo(admin, middle), "");
   EXPECT_EQ(value("a") + value("b") + value("d"), "1(none)(none)");
@@ -385,9 +386,10 @@ TEST_F(UndoWithStore, RestoresASecretWithoutShowingIt) {
   };
   ASSERT_TRUE(apply("secrets", secret("hunter2")));
   uint64_t revision = revision_of(apply("secrets", secret("letmein")));
-  auto plan = plan_undo(admin, revision);
+  auto plan = undo::plan_undo(admin, revision);
   ASSERT_TRUE(plan);
-  std::string shown = undo_text(*plan, {.all = true}) + json::serialize(undo_json(*plan));
+  std::string shown =
+      undo::undo_text(*plan, {.all = true}) + json::serialize(undo::undo_json(*plan));
   EXPECT_THAT(shown, HasSubstr("~ data.word"));
   for (const char* text : {"hunter2", "letmein", "aHVudGVyMg", "bGV0bWVpbg"})
     EXPECT_THAT(shown, Not(HasSubstr(text)));
@@ -403,10 +405,10 @@ TEST_F(UndoWithStore, FindsTheLastChangeByAPerson) {
                         "controllers"));
   uint64_t elsewhere =
       revision_of(w.create("configmaps", "default", json::serialize(config("b", "1"))));
-  EXPECT_EQ(last_change_by_person(admin, {&kind("configmaps"), kNs, "a"}).value(), anns);
-  EXPECT_EQ(last_change_by_person_in(admin, kNs).value(), anns);
-  EXPECT_EQ(last_change_by_person_in(admin, "").value(), elsewhere);
-  EXPECT_FALSE(last_change_by_person_in(admin, "kube-public"));
+  EXPECT_EQ(undo::last_change_by_person(admin, {&kind("configmaps"), kNs, "a"}).value(), anns);
+  EXPECT_EQ(undo::last_change_by_person_in(admin, kNs).value(), anns);
+  EXPECT_EQ(undo::last_change_by_person_in(admin, "").value(), elsewhere);
+  EXPECT_FALSE(undo::last_change_by_person_in(admin, "kube-public"));
 }
 
 // ---- what doesn't return ----
@@ -423,7 +425,7 @@ TEST_F(UndoWithStore, NamesWhatTheStoreRefusesAndRestoresTheRest) {
 }
 
 TEST_F(UndoWithStore, ANamespaceStaysForWhatCameIntoItLater) {
-  uint64_t revision = revision_in(w.get("namespaces", "", kNs).object).value();
+  uint64_t revision = undo::revision_in(w.get("namespaces", "", kNs).object).value();
   ASSERT_TRUE(apply("configmaps", config("later", "1")));
   EXPECT_THAT(undo(admin, revision), HasSubstr("it stays, because configmap/later came"));
   EXPECT_EQ(w.get("namespaces", "", kNs).text("status.phase"), "Active");
@@ -533,7 +535,7 @@ TEST_F(UndoWithStore, SkipsAPushAndNamesAPushedImageThatIsGone) {
                     name = pushed::object_name("web", digest);
   const pushed::Image image{kNs, "web", digest, {"1"}, {digest}};
   uint64_t push = revision_of(w.create("pushedimages", kNs, json::serialize(image.to_json())));
-  EXPECT_EQ(*last_change_by_person_in(admin, kNs), created);
+  EXPECT_EQ(*undo::last_change_by_person_in(admin, kNs), created);
   undo(admin, push);
   EXPECT_EQ(undo(admin, revision_of(w.remove("pushedimages", kNs, name))), "");
   EXPECT_EQ(undo(admin, revision_of(w.remove("pods", kNs, "p"))), "");
@@ -559,7 +561,7 @@ TEST_F(UndoWithStore, RestoresDependentsThatNoChainOfCausesLeadsTo) {
   EXPECT_EQ(owner_of(child), w.get("configmaps", kNs, "owner").at("metadata.uid"));
   EXPECT_EQ(owner_of(w.get("configmaps", kNs, "grandchild")), child.at("metadata.uid"));
   EXPECT_EQ(value("unwanted"), "(none)");
-  EXPECT_FALSE(has_steps(plan_undo(admin, revision).value()));
+  EXPECT_FALSE(undo::has_steps(undo::plan_undo(admin, revision).value()));
 }
 
 TEST_F(UndoWithStore, ALargeUndoCanBeResumedAndUndone) {
@@ -568,12 +570,12 @@ TEST_F(UndoWithStore, ALargeUndoCanBeResumedAndUndone) {
     ASSERT_TRUE(apply("configmaps", config(fmt::format("c{}", i), "1")));
   ASSERT_TRUE(w.patch("serviceaccounts", kNs, "default", R"({"imagePullSecrets":[{"name":"s"}]})"));
   uint64_t revision = delete_namespace();
-  auto plan = plan_undo(admin, revision);
-  ASSERT_TRUE(plan && dry_run_undo(admin, &*plan) && check_complete(*plan, ""));
-  std::string text = undo_text(*plan, {});
+  auto plan = undo::plan_undo(admin, revision);
+  ASSERT_TRUE(plan && undo::dry_run_undo(admin, &*plan) && undo::check_complete(*plan, ""));
+  std::string text = undo::undo_text(*plan, {});
   EXPECT_LE(std::ranges::count(text, '\n'), 15) << text;
   admin.writes_left = 1;
-  EXPECT_FALSE(execute_undo(admin, &*plan));
+  EXPECT_FALSE(undo::execute_undo(admin, &*plan));
   EXPECT_TRUE(plan->undone_at);
   EXPECT_LT(w.list("configmaps", kNs).items.size(), kObjects);
   EXPECT_EQ(undo(admin, revision), "");
@@ -586,7 +588,7 @@ TEST_F(UndoWithStore, ALargeUndoCanBeResumedAndUndone) {
   EXPECT_EQ(undo(admin, revision), "");
   EXPECT_EQ(read_objects(admin, {&kind("configmaps"), kNs, {}}, "", "", {}).value().size(),
             kObjects);
-  EXPECT_EQ(undo(admin, last_change_by_person_in(admin, kNs).value()), "");
+  EXPECT_EQ(undo(admin, undo::last_change_by_person_in(admin, kNs).value()), "");
   EXPECT_TRUE(w.list("configmaps", kNs).items.empty());
 }
 
@@ -611,14 +613,14 @@ TEST_F(UndoWithStore, WorksWithEditInOneNamespaceAndNamesALackingRight) {
   ASSERT_TRUE(apply("secrets", json::object{{"metadata", {{"name", "s"}}}}, "g", "ann"));
   uint64_t hidden =
       revision_of(w.create("configmaps", "default", json::serialize(config("hidden", "1"))));
-  EXPECT_EQ(last_change_by_person_in(ann, "").value(), revision + 1);
+  EXPECT_EQ(undo::last_change_by_person_in(ann, "").value(), revision + 1);
   EXPECT_EQ(undo(ann, revision), "");
   EXPECT_EQ(value("a"), "1");
   EXPECT_FALSE(w.get("secrets", kNs, "s"));
   EXPECT_THAT(undo(ann, hidden), AllOf(HasSubstr("right to get"), Not(HasSubstr("hidden"))));
 
   revision = revision_of(w.remove("configmaps", kNs, "a"));
-  EXPECT_THAT(plan_undo(ann, revision).value().unchecked, ::testing::Contains("roles"));
+  EXPECT_THAT(undo::plan_undo(ann, revision).value().unchecked, ::testing::Contains("roles"));
   EXPECT_EQ(undo(ann, revision), "");
   EXPECT_EQ(value("a"), "1");
 
@@ -665,13 +667,13 @@ TEST_F(UndoWithStore, ALongPlanShowsEveryStepThatWidensAccess) {
   for (int i = 0; i < 15; ++i) remove("configmaps", fmt::format("c{}", i));
   uint64_t last = 0;
   for (const char* resource : sensitive) last = remove(resource, "one");
-  auto plan = plan_undo(admin, last);
+  auto plan = undo::plan_undo(admin, last);
   ASSERT_TRUE(plan.ok()) << plan.error().message;
-  std::string text = undo_text(*plan, {});
+  std::string text = undo::undo_text(*plan, {});
   EXPECT_THAT(text, HasSubstr("more objects (--all)"));
   EXPECT_THAT(text, HasSubstr("one -n golden\n  warning: you become this Subscription's writer"));
   EXPECT_THAT(text, HasSubstr("one -n golden\n  warning: this can grant permissions again"));
-  const json::object report = undo_json(*plan);
+  const json::object report = undo::undo_json(*plan);
   for (const json::value& step : report.at("steps").as_array())
     EXPECT_EQ(step.as_object().contains("warning"), step.at("kind") != "ConfigMap") << step;
 }
@@ -683,7 +685,7 @@ TEST_F(UndoWithStore, AnExportOfAnEarlierVersionCanBeApplied) {
   const json::value exported = apply("configmaps", config("a", "1")).object;
   auto reapply = [&](json::value manifest) {
     std::string warning;
-    auto force = prepare_export(admin, key, &manifest, &warning);
+    auto force = undo::prepare_export(admin, key, &manifest, &warning);
     return force ? apply("configmaps", manifest, "", "", *force).message() : force.error().message;
   };
   ASSERT_TRUE(w.patch("configmaps", kNs, "a", R"({"data":{"a":"2"}})", "", "controllers"));
@@ -703,9 +705,9 @@ class ExportedClaims : public UndoWithStore {
   // Creates the object as `kubus apply` does. Returns the error or the warning.
   std::string restore(const char* resource, json::value manifest) {
     ObjectKey key{&kind(resource), kind(resource).namespaced ? kNs : "",
-                  metadata_text(manifest, "name")};
+                  undo::metadata_text(manifest, "name")};
     std::string warning;
-    auto prepared = prepare_export(admin, key, &manifest, &warning);
+    auto prepared = undo::prepare_export(admin, key, &manifest, &warning);
     if (!prepared) return prepared.error().message;
     return w.create(resource, key.ns, json::serialize(manifest)).message() + warning;
   }
@@ -767,8 +769,8 @@ TEST(CustomObjects, AnAdoptedOneDoesNotReturnWithItsOwner) {
           "fieldsV1":{{"f:{}":{{"f:b":{{}}}}}}}}]}}}})",
         part));
   };
-  EXPECT_TRUE(returns_with_owner(custom, with_other_writer_of("status")));
-  EXPECT_FALSE(returns_with_owner(custom, with_other_writer_of("spec")));
+  EXPECT_TRUE(undo::returns_with_owner(custom, with_other_writer_of("status")));
+  EXPECT_FALSE(undo::returns_with_owner(custom, with_other_writer_of("spec")));
 }
 
 }  // namespace

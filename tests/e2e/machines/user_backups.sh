@@ -90,5 +90,5 @@ equal "no backups" as eve backups
 
 on a kubus backup --users off >/dev/null
 refusal() { ! as eve backups; }
-eventually 20 "--users on" refusal
+eventually 20 "backup users on" refusal
 say passed

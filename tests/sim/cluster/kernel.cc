@@ -13,15 +13,15 @@ class SimLeases final : public kubelet::LeaseEdge {
       : cluster_(cluster), machine_(machine), delays_(ports) {}
 
   // The kubelet can die before the change, or between the change and its result.
-  void fence(const std::string& sandbox, std::optional<agents::LeaseEnd> end, Done done) override {
+  void fence(const std::string& sandbox, std::optional<pool::LeaseEnd> end, Done done) override {
     delays_.add(cluster_.strikes("slow fences", 10) ? 4000 : kUsualMs, [=, this] {
       const Status status = change(sandbox, end);
       delays_.add(kUsualMs, [=] { done(status); });
     });
   }
 
-  agents::LeaseEnds recall() const override { return machine_.fences.remembered; }
-  Status remember(const agents::LeaseEnds& ends) override {
+  pool::LeaseEnds recall() const override { return machine_.fences.remembered; }
+  Status remember(const pool::LeaseEnds& ends) override {
     machine_.fences.remembered = ends;
     return {};
   }
@@ -33,7 +33,7 @@ class SimLeases final : public kubelet::LeaseEdge {
  private:
   static constexpr uint64_t kUsualMs = 50;
 
-  Status change(const std::string& sandbox, const std::optional<agents::LeaseEnd>& end) {
+  Status change(const std::string& sandbox, const std::optional<pool::LeaseEnd>& end) {
     if (!machine_.runtime->sandboxes().contains(sandbox))
       return Error(Code::kNotFound, "no sandbox " + sandbox);
     if (cluster_.strikes("errors of fences", 60)) return Error(Code::kInvalid, "nftables fails");

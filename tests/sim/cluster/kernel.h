@@ -7,7 +7,7 @@
 #include <string>
 
 #include "bus/sim/world.h"
-#include "services/common/host/node/lease_ends.h"
+#include "services/common/host/node/pool/lease_ends.h"
 
 namespace kubus::kubelet {
 class LeaseEdge;
@@ -52,13 +52,13 @@ class MachineClock final : public bus::Clock {
 // They outlast the kubelet, and end with the power.
 struct Fences {
   struct Fence {
-    agents::LeaseEnd end;
+    pool::LeaseEnd end;
     std::unique_ptr<bus::Timer> last_moment;
   };
   bool is_open(const std::string& sandbox, const bus::Clock& clock) const;
 
   std::map<std::string, Fence> by_sandbox;
-  agents::LeaseEnds remembered;
+  pool::LeaseEnds remembered;
 };
 
 // Returns the port for one run of the machine's kubelet. A change of a fence takes up to 100 ms,

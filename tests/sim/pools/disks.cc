@@ -15,7 +15,7 @@
 
 #include "agents/kubelet/storage/pool/btrfs.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -104,7 +104,7 @@ Status enter_own_mounts() {
 
 void create_pool(const std::string& disk) {
   must(make_directories(disk));
-  must(agents::set_up_pool_file(disk, agents::kMinPoolBytes, 0));
+  must(pool::set_up_pool_file(disk, agents::kMinPoolBytes, 0));
 }
 
 // The unmount commits, but only to the file that is then dropped.
@@ -128,7 +128,7 @@ void restore_image(const std::string& image, const std::string& disk, ImagePart 
 
 std::vector<Subvolume> list_subvolumes(const std::string& disk) {
   using Sort = Subvolume::Sort;
-  const std::string pool = agents::pool_mount_point(disk);
+  const std::string pool = pool::pool_mount_point(disk);
   std::map<uint64_t, Subvolume> found;
   for (const fs::directory_entry& entry : fs::recursive_directory_iterator(pool)) {
     const std::string path = entry.path();

@@ -144,20 +144,20 @@ Result<uint64_t> Person::release(const boost::json::value& deployment, const std
 }
 
 bool Person::is_offered_data(uint64_t revision) {
-  return !cli::hint_at_data(*session_, must(inquiry::plan_undo(*session_, revision))).empty();
+  return !cli::hint_at_data(*session_, must(undo::plan_undo(*session_, revision))).empty();
 }
 
-Result<inquiry::UndoPlan> Person::undo_with_data(uint64_t revision, bool dry_run) {
+Result<undo::UndoPlan> Person::undo_with_data(uint64_t revision, bool dry_run) {
   constexpr int kMaxTries = 5;  // a new status outdates the plan
-  inquiry::UndoPlan plan = must(inquiry::plan_undo(*session_, revision));
+  undo::UndoPlan plan = must(undo::plan_undo(*session_, revision));
   Status s = cli::add_reverts(*session_, /*is_last=*/false, &plan);
   if (!s) return s.error();
   for (int tries = 0; tries == 0 || (!s && s.error().code == Code::kConflict && tries < kMaxTries);
        ++tries) {
     s = cli::renew_steps(*session_, &plan);
-    if (s) s = (dry_run ? inquiry::dry_run_undo : inquiry::execute_undo)(*session_, &plan);
+    if (s) s = (dry_run ? undo::dry_run_undo : undo::execute_undo)(*session_, &plan);
   }
-  if (s) s = inquiry::check_complete(plan, "this doesn't return");
+  if (s) s = undo::check_complete(plan, "this doesn't return");
   if (!s) return s.error();
   return plan;
 }

@@ -31,7 +31,7 @@ class Person {
   // Whether `kubus undo REVISION` says that --with-data would return files.
   bool is_offered_data(uint64_t revision);
   // Does what `kubus undo REVISION --with-data` does, up to its wait for the reverts.
-  Result<inquiry::UndoPlan> undo_with_data(uint64_t revision, bool dry_run);
+  Result<undo::UndoPlan> undo_with_data(uint64_t revision, bool dry_run);
 
  private:
   std::unique_ptr<machine::Session> session_;

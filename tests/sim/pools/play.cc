@@ -7,7 +7,7 @@
 #include <random>
 
 #include "agents/kubelet/storage/pool/btrfs.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "tests/sim/pools/must.h"
@@ -146,7 +146,7 @@ class Player {
       const auto& warnings = site_.cluster.process(kubelet.name()).host()->complaints();
       size_t& shown = shown_warnings_[{machine->name, kubelet.lives()}];
       for (; shown < warnings.size(); ++shown) say("    " + machine->name + ": " + warnings[shown]);
-      const auto space = kubelet::btrfs::space_of(agents::pool_mount_point(machine->directory));
+      const auto space = kubelet::btrfs::space_of(pool::pool_mount_point(machine->directory));
       say(fmt::format("    {} has {} subvolumes and {} MiB free", machine->name,
                       list_subvolumes(machine->directory).size(), must(space).available >> 20));
     }
@@ -471,7 +471,7 @@ class Player {
     note(part == ImagePart::kPool ? "older pool" : "older machine", machine.name);
     has_booted_image_ = true;
     expect_no_offer();
-    must(agents::mount_pool(machine.directory));
+    must(pool::mount_pool(machine.directory));
     rules_.forgive_losses(/*with_standbys=*/true);
     const bool is_peer_off = one_in(4);
     for (Application& one : site_.applications) {

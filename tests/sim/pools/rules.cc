@@ -9,7 +9,7 @@
 #include "agents/kubelet/kubelet.h"
 #include "agents/kubelet/storage/pool_listing.h"
 #include "agents/kubelet/storage/snapshots/record.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "tests/sim/pools/must.h"
 

@@ -4,7 +4,7 @@
 
 #include "agents/kubelet/storage/moves/move_files.h"
 #include "agents/kubelet/storage/pool/btrfs.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/storage/storage.h"
 #include "tests/sim/pools/disks.h"
@@ -43,7 +43,7 @@ Site::~Site() {
 void Site::clean_pools() {
   cleaner_ = ports_.clock.after(std::chrono::seconds(30), [this] { clean_pools(); });
   for (const auto& one : cluster.machines()) {
-    if (one->powered) kubelet::btrfs::await_deletions(agents::pool_mount_point(one->directory));
+    if (one->powered) kubelet::btrfs::await_deletions(pool::pool_mount_point(one->directory));
   }
 }
 
@@ -91,7 +91,7 @@ void Site::power_off(Machine& machine) {
 }
 
 void Site::power_on(Machine& machine) {
-  must(agents::mount_pool(machine.directory));
+  must(pool::mount_pool(machine.directory));
   cluster.power_on(machine);
 }
 

@@ -46,7 +46,7 @@ Got create_as_bob(StoreWorld& world, const char* resource, const json::object& o
                   const std::string& group) {
   wire::RequestT request = StoreWorld::request(Verb::Create, resource, "shop", "");
   request.operations[0]->object = StoreWorld::encode(resource, object);
-  request.id = kit::id_in_group(kit::kAsideGroupPrefix + group);
+  request.id = kit::id_in_group(kit::kNoUndoGroupPrefix + group);
   request.on_behalf_of = std::make_unique<wire::IdentityT>();
   request.on_behalf_of->user = "bob";
   request.on_behalf_of->groups = {"system:authenticated"};

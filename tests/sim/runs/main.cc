@@ -256,11 +256,10 @@ class RunJudge {
     for (const Try* one : order_) {
       if (one->job_starts == 0) continue;
       const auto own = std::ranges::find_if(all, [&](const Object& snapshot) {
-        return inquiry::precedes_request(snapshot, "slow-" + release_name(one->version.number));
+        return undo::precedes_request(snapshot, "slow-" + release_name(one->version.number));
       });
       demand(own != all.end(), "a Job has run without a snapshot");
-      const size_t returned =
-          files_of_.at(std::string(inquiry::before_first_try(*own, all).name()));
+      const size_t returned = files_of_.at(std::string(undo::before_first_try(*own, all).name()));
       demand(returned == before_failures.value_or(files),
              fmt::format("the undo of {} returns to the files after {} migrations, not {}",
                          release_name(one->version.number), returned,

@@ -96,10 +96,10 @@ class Undoer : public User {
 
   Result<Revision> undo() {
     source_.next = 0;
-    auto plan = inquiry::plan_undo(source_, changes_.front().value());
+    auto plan = undo::plan_undo(source_, changes_.front().value());
     if (!plan) return plan.error();
-    Status s = inquiry::execute_undo(source_, &*plan);
-    if (s) s = inquiry::check_complete(*plan, "it is incomplete");
+    Status s = undo::execute_undo(source_, &*plan);
+    if (s) s = undo::check_complete(*plan, "it is incomplete");
     if (!s) return s.error();
     return plan->undone_at;
   }

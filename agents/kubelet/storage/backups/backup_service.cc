@@ -16,7 +16,7 @@
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "agents/kubelet/volumes/quota.h"
-#include "services/common/host/node/pool_layout.h"
+#include "services/common/host/node/pool/pool_layout.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -557,8 +557,8 @@ void BackupService::commit(const TaskPtr& task) {
   if (task->gone) return end_restore(task, {});
   if (Status s = check_unused(*task); !s) return end_restore(task, s);
   const std::string& id = task->job->kept_in;
-  auto former = task->staging->commit(
-      task->job->replace, id.empty() ? "" : agents::PoolLayout(state_dir_).snapshot(id));
+  auto former = task->staging->commit(task->job->replace,
+                                      id.empty() ? "" : pool::PoolLayout(state_dir_).snapshot(id));
   if (!former) return end_restore(task, former.error());
   ports_.log.info(
       fmt::format("restored {} from the snapshot {}", task->directory, task->job->snapshot));

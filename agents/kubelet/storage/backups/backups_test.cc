@@ -15,8 +15,8 @@
 #include "agents/kubelet/storage/pool/btrfs.h"
 #include "bus/sim/world.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/pool.h"
-#include "services/common/host/node/pool_layout.h"
+#include "services/common/host/node/pool/pool.h"
+#include "services/common/host/node/pool/pool_layout.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/net/bytestream/pair.h"
@@ -519,8 +519,8 @@ class PooledRestore : public NodeBackups {
       GTEST_SKIP() << "it needs root, btrfs and loop devices";
     ASSERT_EQ(::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr), 0);
     ASSERT_EQ(::mount("disk", dir_.c_str(), "tmpfs", 0, "size=260m"), 0);
-    ASSERT_TRUE(agents::set_up_pool_file(dir_, kPoolBytes, 0));
-    const agents::PoolLayout pool(dir_);
+    ASSERT_TRUE(pool::set_up_pool_file(dir_, kPoolBytes, 0));
+    const pool::PoolLayout pool(dir_);
     volume_ = pool.volume("pv");
     snapshot_ = pool.snapshot("id") + "pv";
     ASSERT_TRUE(btrfs::enforce_quotas(pool.root()));
@@ -543,7 +543,7 @@ class PooledRestore : public NodeBackups {
     EXPECT_TRUE(write_file(staging.target() + "/saved/file", "restored"));
     EXPECT_TRUE(staging.sync());
     before_swap();
-    EXPECT_TRUE(staging.commit(true, agents::PoolLayout(dir_).snapshot("id")));
+    EXPECT_TRUE(staging.commit(true, pool::PoolLayout(dir_).snapshot("id")));
     staging.clean_up();
     EXPECT_EQ(read_or_empty(volume_ + "/file"), "restored");
     return read_or_empty(volume_ + ".old-1/file");

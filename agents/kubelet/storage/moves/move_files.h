@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/host/node/pool_layout.h"
+#include "services/common/host/node/pool/pool_layout.h"
 #include "services/common/net/bytestream/ports.h"
 
 namespace kubus::kubelet {
@@ -32,13 +32,13 @@ inline std::string volume_of_directory(const std::string& directory) {
 }
 inline std::string path_of_directory(const std::string& state_dir, const std::string& directory) {
   if (!directory.starts_with(kInPool)) return state_dir + "/volumes/" + directory;
-  return agents::PoolLayout(state_dir).volume(volume_of_directory(directory));
+  return pool::PoolLayout(state_dir).volume(volume_of_directory(directory));
 }
 
 // Ends with a slash. It has only the volume's snapshots for a standby, by the names of their
 // rounds.
 inline std::string folder_of_rounds(const std::string& state_dir, const std::string& volume) {
-  return agents::PoolLayout(state_dir).rounds_of(volume);
+  return pool::PoolLayout(state_dir).rounds_of(volume);
 }
 
 // What the target learns from the store's StreamCommand.

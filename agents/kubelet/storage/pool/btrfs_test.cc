@@ -5,7 +5,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 
@@ -23,7 +23,7 @@ struct BtrfsTest : testing::Test {
     ASSERT_EQ(::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr), 0);
     ASSERT_TRUE(make_directories(disk));
     ASSERT_EQ(::mount("disk", disk.c_str(), "tmpfs", 0, "size=260m"), 0);
-    Status made = agents::set_up_pool_file(disk, 256 * kMi, 0);
+    Status made = pool::set_up_pool_file(disk, 256 * kMi, 0);
     ASSERT_TRUE(made) << made.error().message;
     ASSERT_TRUE(enforce_quotas(pool));
     ASSERT_TRUE(create_subvolume(volume, 32 * kMi));
@@ -42,7 +42,7 @@ struct BtrfsTest : testing::Test {
 
 TEST_F(BtrfsTest, APoolWorksOnAFullDisk) {
   EXPECT_FALSE(fill(disk + "/filler", 10));
-  EXPECT_FALSE(agents::set_up_pool_file(disk, 300 * kMi, 0));
+  EXPECT_FALSE(pool::set_up_pool_file(disk, 300 * kMi, 0));
   EXPECT_TRUE(fill(volume + "/rows", 20));
   EXPECT_TRUE(create_snapshot(volume, snapshot));
 }

@@ -7,7 +7,7 @@
 namespace kubus::kubelet {
 namespace {
 
-std::string folder_of_area(const agents::PoolLayout& pool, PoolArea area) {
+std::string folder_of_area(const pool::PoolLayout& pool, PoolArea area) {
   switch (area) {
     case PoolArea::kVolumes:
       return pool.volumes();
@@ -34,7 +34,7 @@ Result<std::set<std::string>> subdirectories_of(const std::string& folder) {
   return Error(Code::kInternal, "can't read " + folder + ": " + code.message());
 }
 
-Result<Catalog> list_subvolumes(const agents::PoolLayout& pool, PoolArea area) {
+Result<Catalog> list_subvolumes(const pool::PoolLayout& pool, PoolArea area) {
   const std::string folder = folder_of_area(pool, area);
   const auto names = subdirectories_of(folder);
   if (!names) return names.error();

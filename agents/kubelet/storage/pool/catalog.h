@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "schemas/lib/base/result.h"
-#include "services/common/host/node/pool_layout.h"
+#include "services/common/host/node/pool/pool_layout.h"
 
 namespace kubus::kubelet {
 
@@ -44,7 +44,7 @@ using Catalog = std::vector<Subvolume>;
 // These block. A folder that doesn't exist is empty.
 Result<std::set<std::string>> subdirectories_of(const std::string& folder);
 // Returns the subvolumes of the area in the order of their paths, without sizes and holders.
-Result<Catalog> list_subvolumes(const agents::PoolLayout& pool, PoolArea area);
+Result<Catalog> list_subvolumes(const pool::PoolLayout& pool, PoolArea area);
 
 // Returns the holder as a person would look for it, such as "pvc/data in shop".
 std::string describe(const Holder& holder);

@@ -11,7 +11,7 @@
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "bus/ports/lanes.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/storage/pools.h"
@@ -32,7 +32,7 @@ Status check_pool_room(const std::string& pool, int64_t bytes) {
 
 // An administrator has given up the pool with all its files.
 bool is_given_up(const std::string& state_dir, const std::string& path) {
-  return storage::is_pool_path(path) && !agents::has_pool(state_dir);
+  return storage::is_pool_path(path) && !pool::has_pool(state_dir);
 }
 
 }  // namespace

@@ -15,7 +15,7 @@
 #include "bus/host/loop_clock.h"
 #include "bus/host/thread_workers.h"
 #include "bus/sim/world.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/pki.h"
@@ -138,7 +138,7 @@ struct RoundsTest : PeersTest {
     PeersTest::SetUp();
     if (!b) return;
     for (const PoolNode* node : {a.get(), b.get()}) {
-      ASSERT_TRUE(agents::set_up_pool_file(node->dir, 256 << 20, 0));
+      ASSERT_TRUE(pool::set_up_pool_file(node->dir, 256 << 20, 0));
       ASSERT_TRUE(btrfs::enforce_quotas(node->dir + "/pool"));
     }
     ASSERT_TRUE(btrfs::create_subvolume(a->live, 0));

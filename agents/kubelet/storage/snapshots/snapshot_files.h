@@ -18,7 +18,7 @@ class SnapshotFiles {
   SnapshotFiles(std::shared_ptr<Subvolumes> subvolumes, const std::string& state_dir)
       : subvolumes_(std::move(subvolumes)), pool_(state_dir) {}
 
-  const agents::PoolLayout& layout() const { return pool_; }
+  const pool::PoolLayout& layout() const { return pool_; }
   std::string volume_path(const std::string& volume) const { return pool_.volume(volume); }
   std::string backup_path(const std::string& volume) const { return pool_.backups() + volume; }
 
@@ -61,7 +61,7 @@ class SnapshotFiles {
   Status remove_folder(const std::string& folder) const;
 
   std::shared_ptr<Subvolumes> subvolumes_;
-  agents::PoolLayout pool_;
+  pool::PoolLayout pool_;
 };
 
 }  // namespace kubus::kubelet

@@ -7,14 +7,14 @@ namespace kubus::kubelet {
 PodFences::PodFences(const StandbyEdges& edges, const StandbyRecord& record)
     : edges_(edges), record_(record) {
   if (edges_.leases == nullptr) return;
-  const agents::LeaseEnds ends = edges_.leases->recall();
+  const pool::LeaseEnds ends = edges_.leases->recall();
   if (!ends.contains(record_.uid)) return;
   end_ = ends.at(record_.uid);
   is_remembered_ = has_unknown_fences_ = true;
 }
 
 Status PodFences::remember(const End& end) {
-  agents::LeaseEnds ends = edges_.leases->recall();
+  pool::LeaseEnds ends = edges_.leases->recall();
   ends.erase(record_.uid);
   if (end) ends[record_.uid] = *end;
   const Status status = edges_.leases->remember(ends);

@@ -7,7 +7,7 @@ namespace kubus::kubelet {
 
 class PodFences {
  public:
-  using End = std::optional<agents::LeaseEnd>;  // not set: the fences are lifted
+  using End = std::optional<pool::LeaseEnd>;  // not set: the fences are lifted
 
   // Begins with the end that an earlier kubelet has left. `record` outlives it.
   PodFences(const StandbyEdges& edges, const StandbyRecord& record);
@@ -33,8 +33,8 @@ class PodFences {
   End end_;
   bool is_remembered_ = false;  // by the edge, before the first fence and until after the last
   bool has_unknown_fences_ = false, applies_ = false;
-  std::map<std::string, agents::LeaseEnd> applied_;  // by sandbox
-  std::map<std::string, Error> refusals_;            // in the present pass over the sandboxes
+  std::map<std::string, pool::LeaseEnd> applied_;  // by sandbox
+  std::map<std::string, Error> refusals_;          // in the present pass over the sandboxes
   LeaseEdge::Done done_;
   Lifetime lifetime_;
 };

@@ -82,7 +82,7 @@ bool SourceLease::needs_waiver() const {
 
 // ---- the lease ----
 
-agents::LeaseEnd SourceLease::end_for_new_round() const {
+pool::LeaseEnd SourceLease::end_for_new_round() const {
   // A slow clock must not stretch the time whose writes a failover loses.
   constexpr bus::Duration kTime = bus::Duration(kLeaseTime) * 99 / 100;
   const bus::Clock& clock = edges_.ports.clock;
@@ -90,7 +90,7 @@ agents::LeaseEnd SourceLease::end_for_new_round() const {
 }
 
 // The fences stand before the standby counts on them, and are extended only once it has agreed.
-void SourceLease::renew(const agents::LeaseEnd& end) {
+void SourceLease::renew(const pool::LeaseEnd& end) {
   if (!wants_lease() || state_ == State::kAbandoned) return;
   // Only a waiver that has arrived shows that there is a way out of the fences.
   const bool was_waived = state_ == State::kWaived;
@@ -105,7 +105,7 @@ void SourceLease::renew(const agents::LeaseEnd& end) {
   fences_.set(fences_.end().value_or(end), of_state_.bind(on_fenced));
 }
 
-void SourceLease::send_renewal(const agents::LeaseEnd& end, int attempts) {
+void SourceLease::send_renewal(const pool::LeaseEnd& end, int attempts) {
   if (record_.rounds.empty()) return enter(State::kUnsure);
   const PairCall call{.kind = PairCall::Kind::kRenew,
                       .round = record_.rounds.front(),

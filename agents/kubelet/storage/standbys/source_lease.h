@@ -20,9 +20,9 @@ class SourceLease {
   SourceLease(const StandbyEdges& edges, const StandbyRecord& record, std::string overrule_file);
 
   // Returns the end of the lease that a round earns if it begins now.
-  agents::LeaseEnd end_for_new_round() const;
+  pool::LeaseEnd end_for_new_round() const;
   // Call it when the standby has acknowledged that round.
-  void renew(const agents::LeaseEnd& end);
+  void renew(const pool::LeaseEnd& end);
   // Call it with each fresh read of the VolumeStandby, once the record's key is on the disk.
   void publish(const Object& standby);
 
@@ -65,7 +65,7 @@ class SourceLease {
   void watch();
   bool wants_lease() const;
   bool needs_waiver() const;
-  void send_renewal(const agents::LeaseEnd& end, int attempts);
+  void send_renewal(const pool::LeaseEnd& end, int attempts);
   void on_fence_failed(const Error& error);
   void seek_waiver();
   void ask_store();

@@ -31,7 +31,7 @@ DiskPaths sorted_entries(const std::filesystem::path& directory) {
 }
 
 Result<RoundHistory> read_round_history(const std::string& state_dir) {
-  const std::string file = agents::PoolLayout(state_dir).round_history();
+  const std::string file = pool::PoolLayout(state_dir).round_history();
   if (::access(file.c_str(), F_OK) != 0 && errno == ENOENT) return RoundHistory("");
   const auto text = read_file(file);
   if (!text) return text.error();
@@ -46,7 +46,7 @@ struct RoundFiles {
   std::string folder(const moves::Volume& volume) const {
     return folder_of_rounds(state_dir, volume.name);
   }
-  Status sync() const { return subvolumes->sync(agents::PoolLayout(state_dir).root()); }
+  Status sync() const { return subvolumes->sync(pool::PoolLayout(state_dir).root()); }
 
   bool differs_from(const std::string& round) const {
     return std::ranges::any_of(volumes, [&](const moves::Volume& one) {
@@ -83,8 +83,8 @@ struct RoundFiles {
     auto history = read_round_history(state_dir);
     if (!history) return history.error();
     if (!history->add(round)) return {};
-    const Status s = write_file(agents::PoolLayout(state_dir).round_history(), history->text());
-    return s ? sync_directory(agents::PoolLayout(state_dir).root()) : s;
+    const Status s = write_file(pool::PoolLayout(state_dir).round_history(), history->text());
+    return s ? sync_directory(pool::PoolLayout(state_dir).root()) : s;
   }
 
   std::shared_ptr<Subvolumes> subvolumes;
@@ -312,7 +312,7 @@ void StandbyDisk::take(const StandbyRecord& record, const Pin& round, std::set<s
 
 void StandbyDisk::copy_snapshot(const std::vector<std::string>& volumes, const Pin& id, Done done) {
   auto job = [subvolumes = subvolumes_, state_dir = state_dir_, volumes, id]() -> Status {
-    const std::string snapshot = agents::PoolLayout(state_dir).snapshot(*id);
+    const std::string snapshot = pool::PoolLayout(state_dir).snapshot(*id);
     for (const std::string& volume : volumes) {
       const std::string path = folder_of_rounds(state_dir, volume) + *id;
       if (exists(path)) return Error(Code::kUnavailable, "an earlier attempt has left " + path);

@@ -70,7 +70,7 @@ class StandbyDisk {
   bus::Ports ports_;
   std::shared_ptr<Subvolumes> subvolumes_;
   std::string state_dir_;
-  agents::PoolLayout pool_{state_dir_};
+  pool::PoolLayout pool_{state_dir_};
   std::map<std::string, StandbyRecord> records_;
   std::vector<std::weak_ptr<const std::string>> pins_;
   std::multiset<std::string> saving_;    // uids

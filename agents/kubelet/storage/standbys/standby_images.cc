@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "agents/kubelet/pods/images.h"
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -69,7 +69,7 @@ void StandbyImages::poll() {
   for (const auto& [key, entry] : entries_) names.insert(entry.id);
   if (std::exchange(kept_, names) != names) {
     workers_.keep_images(kept_);
-    kit::run_aside(ports_, "standby-images", [file = file_, names] {
+    kit::run_in_background(ports_, "standby-images", [file = file_, names] {
       return write_file(file, fmt::format("{}", fmt::join(names, "\n")), kSecretMode);
     });
   }

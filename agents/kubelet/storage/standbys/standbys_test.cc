@@ -8,7 +8,7 @@
 #include "agents/kubelet/storage/standbys/round_history.h"
 #include "agents/kubelet/storage/standbys/standby_record.h"
 #include "agents/kubelet/storage/standbys/validity.h"
-#include "services/common/host/node/standby_records.h"
+#include "services/common/host/node/pool/standby_records.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
@@ -180,13 +180,13 @@ TEST(CallOfAPair, IsNoOtherSubjectAndNoOtherReplyGrantsIt) {
 
 TEST(StandbyRecords, ShowAShutdownWhetherAClaimMaySwitch) {
   const std::string state = testing::TempDir() + "records-" + std::to_string(::getpid());
-  EXPECT_FALSE(agents::has_automatic_source(state));
+  EXPECT_FALSE(pool::has_automatic_source(state));
   ASSERT_TRUE(make_directories(state + "/standbys"));
   auto finds = [&](StandbyRole role, bool is_automatic) {
     StandbyRecord record{.role = role};
     record.is_automatic = is_automatic;
     EXPECT_TRUE(write_file(state + "/standbys/1.json", record_text(record)));
-    return agents::has_automatic_source(state);
+    return pool::has_automatic_source(state);
   };
   EXPECT_FALSE(finds(StandbyRole::kSource, false));
   EXPECT_FALSE(finds(StandbyRole::kReplica, true));

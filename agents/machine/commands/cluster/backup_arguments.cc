@@ -30,7 +30,7 @@ std::string own_destination(const Layout& layout) {
 Result<std::string> keys_option(const Command& call, const Layout& cluster) {
   if (call.options.given("keys")) return find_saved_keys(call.options.text("keys"));
   if (auto own = find_saved_keys(cluster.pki(""))) return own;
-  return Error(Code::kBadRequest, "name the folder of `kubus backup --save-keys` with --keys");
+  return Error(Code::kBadRequest, "name the folder of `kubus backup save-keys` with --keys");
 }
 
 }  // namespace kubus::machine::commands

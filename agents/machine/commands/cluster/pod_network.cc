@@ -15,13 +15,13 @@
 #include "agents/machine/setup/private_network.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/phrases.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 
 namespace kubus::machine::commands {
 namespace {
 
 Status write_network(Session& session, const Object& cluster, const char* value, bool dry_run) {
-  boost::json::object annotations{{agents::kPodNetworkAnnotation, value}};
+  boost::json::object annotations{{pod_network::kPodNetworkAnnotation, value}};
   boost::json::object patch{{"metadata", {{"annotations", annotations}}}};
   wire::RequestT request =
       kit::merge_patch_request(cluster.key(), boost::json::serialize(patch), {});
@@ -40,7 +40,7 @@ Status write_network(Session& session, const Object& cluster, const char* value,
 Status end_plain_tokens(Session& session) {
   auto cluster = get_cluster_namespace(session);
   if (!cluster) return cluster.error();
-  Status allowed = write_network(session, *cluster, agents::kWireguardNetwork, true);
+  Status allowed = write_network(session, *cluster, pod_network::kWireguardNetwork, true);
   return allowed ? delete_plane_tokens(session) : allowed;
 }
 
@@ -59,8 +59,8 @@ Result<Unswitched> unswitched_nodes(Session& session, const ClusterConfig& confi
   Unswitched out;
   for (const Object& node : nodes->items) {
     bool real =
-        machines.contains(node.name()) || node.annotation(agents::kWireguardSupportAnnotation);
-    if (real && node.annotation(agents::kWireguardKeyAnnotation).has_value() != wireguard)
+        machines.contains(node.name()) || node.annotation(pod_network::kWireguardSupportAnnotation);
+    if (real && node.annotation(pod_network::kWireguardKeyAnnotation).has_value() != wireguard)
       (is_ready_node(node) ? out.ready : out.away).emplace_back(node.name());
   }
   return out;
@@ -83,10 +83,10 @@ Result<std::optional<std::string>> take_network_switch(const ClusterConfig& pres
 }
 
 Status record_network(Session& session, bool wireguard) {
-  const char* value = wireguard ? agents::kWireguardNetwork : agents::kPlainNetwork;
+  const char* value = wireguard ? pod_network::kWireguardNetwork : pod_network::kPlainNetwork;
   auto cluster = get_cluster_namespace(session);
   if (!cluster) return cluster.error();
-  if (cluster->annotation(agents::kPodNetworkAnnotation) == value) return {};
+  if (cluster->annotation(pod_network::kPodNetworkAnnotation) == value) return {};
   // A store of an earlier release accepts any text, and ignores it.
   if (write_network(session, *cluster, "?", true))
     return Error(Code::kConflict, "the control plane runs earlier programs; run `kubus upgrade`");
@@ -95,7 +95,7 @@ Status record_network(Session& session, bool wireguard) {
 
 Status switch_network(const Layout& layout, const std::string& network, int seconds) {
   constexpr std::chrono::milliseconds kCheckEvery{250};
-  const bool wireguard = network == agents::kWireguardNetwork;
+  const bool wireguard = network == pod_network::kWireguardNetwork;
   auto session = Session::open(layout);
   if (!session) return session.error();
   auto config = read_config(layout);

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/common/host/node/pod_range.h"
 
 namespace kubus::machine::commands {
@@ -15,7 +15,7 @@ Result<PodRanges> read_pod_ranges(Session& session, const ClusterConfig& config)
   auto cluster = get_cluster_namespace(session);
   if (!cluster) return cluster.error();
   auto all = ip::parse_cluster_ranges(
-      config.pod_cidr, cluster->annotation(agents::kAddedRangesAnnotation).value_or(""));
+      config.pod_cidr, cluster->annotation(pod_network::kAddedRangesAnnotation).value_or(""));
   if (!all) return Error(Code::kInternal, "the cluster's Pod ranges are malformed");
   auto nodes = session.list_all(schema::builtin_kind("", "nodes"), "", "", "");
   if (!nodes) return nodes.error();

@@ -8,7 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/host/node/disk_limits.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/storage/pools.h"
@@ -39,14 +39,14 @@ Status set_up_pool(const Command& call, const ClusterConfig& config, const Layou
   Status s = make_directories(kubelet);
   if (!s) return s;
   if (value.starts_with('/')) {
-    s = agents::set_up_pool_folder(kubelet, value, "kubus-pool-" + layout.id());
+    s = pool::set_up_pool_folder(kubelet, value, "kubus-pool-" + layout.id());
   } else {
     std::error_code ignored;
     uint64_t spare = least_free_percent(config, std::filesystem::space(kubelet, ignored).capacity);
-    s = agents::set_up_pool_file(kubelet, bytes - bytes % kMebibyte, static_cast<int64_t>(spare));
+    s = pool::set_up_pool_file(kubelet, bytes - bytes % kMebibyte, static_cast<int64_t>(spare));
   }
   // The start mounts it again. If the command fails before that, no mount is left behind.
-  if (!exists(layout.config())) (void)unmount_below(agents::pool_mount_point(kubelet));
+  if (!exists(layout.config())) (void)unmount_below(pool::pool_mount_point(kubelet));
   if (!s) return Error(s.error().code, "--pool: " + s.error().message);
   fmt::print("  pool       {}, for claims of the StorageClass snapshots\n", printable(value));
   std::fflush(stdout);
@@ -66,9 +66,9 @@ Status take_pool_option(const Command& call, const ClusterConfig& config, const 
     if (Status s = set_up_pool(call, config, layout); !s) return s;
   }
   if (!chooses_sizes) return {};
-  if (!agents::has_pool(layout.kubelet()))
+  if (!pool::has_pool(layout.kubelet()))
     return Error(Code::kBadRequest, "--pool-sizes needs a pool; add --pool SIZE");
-  return agents::set_sizes_are_limits(layout.kubelet(), sizes == storage::kSizesAreLimits);
+  return pool::set_sizes_are_limits(layout.kubelet(), sizes == storage::kSizesAreLimits);
 }
 
 }  // namespace kubus::machine::commands

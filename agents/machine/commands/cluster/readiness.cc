@@ -15,7 +15,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/host/os/files.h"
 
@@ -38,7 +38,7 @@ bool lacks_only_network_plugin(const Object& node) {
 }
 
 bool waits_for_range(const Object& node) {
-  return text_in(ready_condition_of(node), "message") == agents::kNoPodRange &&
+  return text_in(ready_condition_of(node), "message") == pod_network::kNoPodRange &&
          !agents::pod_range_of(node, ip::Family::kV4);
 }
 
@@ -98,7 +98,7 @@ class Readiness {
     Status s = wait_for({nodes, "", config_.node}, [&](const Object& node) {
       needs_plugin = config_.network == "none" && lacks_only_network_plugin(node);
       if (waits_for_range(node))
-        failure_ = Error(Code::kUnavailable, std::string(agents::kNoPodRange) +
+        failure_ = Error(Code::kUnavailable, std::string(pod_network::kNoPodRange) +
                                                  ". This machine then becomes Ready by itself");
       // The Node may still be Ready from before a stop.
       bool has_runtime = !config_.runtime_endpoint.empty() ||

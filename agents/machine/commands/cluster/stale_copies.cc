@@ -9,7 +9,7 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/state/control_plane.h"
 #include "bus/nats/nats_bus.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/directories.h"
 
@@ -43,8 +43,8 @@ std::string cache_of_volumes(const Layout& layout) {
 
 std::vector<std::string> volume_folders(const Layout& layout) {
   std::vector<std::string> out{layout.kubelet() + "/volumes/"};
-  if (agents::is_pool_mounted(layout.kubelet()))
-    out.push_back(agents::PoolLayout(layout.kubelet()).volumes());
+  if (pool::is_pool_mounted(layout.kubelet()))
+    out.push_back(pool::PoolLayout(layout.kubelet()).volumes());
   return out;
 }
 
@@ -100,7 +100,7 @@ static Status set_aside_in(const std::string& folder, const Layout& layout,
 }
 
 Status set_stale_copies_aside(const Layout& layout, const ClusterConfig& config) {
-  Status mounted = agents::mount_pool(layout.kubelet());
+  Status mounted = pool::mount_pool(layout.kubelet());
   for (const std::string& folder : volume_folders(layout)) {
     if (Status s = set_aside_in(folder, layout, config); !s) return s;
   }

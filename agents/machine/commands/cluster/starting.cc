@@ -13,7 +13,7 @@
 #include "agents/machine/setup/system_checks.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/systemd.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine::commands {
@@ -87,7 +87,7 @@ Status start_prepared(const ClusterConfig& config, const Layout& layout, int sec
   }
   if (Status s = fence_volumes_if_removed(layout, config); !s) return s;
   // The kubelet keeps trying, and runs the Pods that don't need the pool.
-  if (Status s = agents::mount_pool(layout.kubelet()); !s)
+  if (Status s = pool::mount_pool(layout.kubelet()); !s)
     std::fprintf(stderr, "warning: %s\n", s.error().message.c_str());
   if (Status s = start_in_background(config, layout); !s) return s;
   return wait_until_ready(layout, config, seconds);

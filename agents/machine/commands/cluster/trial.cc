@@ -30,7 +30,7 @@
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/replaced.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/kinds/storage/pool_room.h"
@@ -41,7 +41,7 @@ namespace {
 
 Status check_trial_options(const TrialOptions& options) {
   if (::geteuid() != 0)
-    return Error(Code::kForbidden, "a trial needs root; `kubus backup --verify` doesn't");
+    return Error(Code::kForbidden, "a trial needs root; `kubus backup verify` doesn't");
   for (const std::string& range : options.allowed) {
     if (!ip::parse_networks(range) || range.find_first_not_of("0123456789./") != std::string::npos)
       return Error(Code::kBadRequest,
@@ -271,7 +271,7 @@ Status give_trial_a_pool(Session& session, const std::string& node) {
   const auto size =
       static_cast<int64_t>((shares / agents::kMinPoolBytes + 1) * agents::kMinPoolBytes);
   if (Status s = check_room(session.layout(), others + size); !s) return s;
-  if (Status s = agents::set_up_pool_file(session.layout().kubelet(), size, 0); !s) return s;
+  if (Status s = pool::set_up_pool_file(session.layout().kubelet(), size, 0); !s) return s;
   for (int i = 0; i < kMaxPolls && session.run_for(kPoll); ++i) {
     auto now = session.get({&schema::builtin_kind("", "nodes"), "", node});
     if (now && storage::pool_bytes(*now) > 0) return {};

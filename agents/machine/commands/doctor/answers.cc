@@ -15,7 +15,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/kubelet_address.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/kinds/acme/names.h"
 
 namespace kubus::machine::commands {
@@ -112,7 +112,7 @@ class Questions {
     Probe probe{Probe::Kind::kPort, "", to.address, to.port};
     asked_.push_back({"kubelet", std::string(node.name()),
                       std::async(std::launch::async, run_probe, probe, kAnswerTimeout), to.port});
-    asked_.back().behind_nat = node.annotation(agents::kTunnelAddressAnnotation).has_value();
+    asked_.back().behind_nat = node.annotation(pod_network::kTunnelAddressAnnotation).has_value();
   }
 
   // Blocks until all have answered or timed out.

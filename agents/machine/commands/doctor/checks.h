@@ -22,7 +22,7 @@ struct Check {
 // joined. Needs no running cluster.
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config,
                                    int64_t now_unix_seconds);
-// `lease_ends`: the text of agents::lease_ends_file().
+// `lease_ends`: the text of pool::lease_ends_file().
 Check check_fences(const Layout& layout, std::string_view lease_ends, int64_t now_unix_seconds);
 // Checks the control plane by its objects, and reports the problems that `kubus why` lists.
 std::vector<Check> check_objects(Session& session);

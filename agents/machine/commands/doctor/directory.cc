@@ -23,8 +23,8 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/disk_records.h"
-#include "services/common/host/node/lease_ends.h"
-#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool/lease_ends.h"
+#include "services/common/host/node/pool/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -134,8 +134,8 @@ Check check_disk(const Layout& layout, const ClusterConfig& config) {
     out.problems.push_back({"a disk with volumes isn't mounted at " + printable(mount_point),
                             "mount it; if its files aren't needed any more, `rm " + record + "`"});
   }
-  if (agents::has_pool(layout.kubelet()) && lock_owner(layout.lock()) != 0 &&
-      !agents::is_pool_mounted(root_of_supervisor(layout) + layout.kubelet()))
+  if (pool::has_pool(layout.kubelet()) && lock_owner(layout.lock()) != 0 &&
+      !pool::is_pool_mounted(root_of_supervisor(layout) + layout.kubelet()))
     out.problems.push_back(
         {"the pool isn't mounted", "`kubus why node/" + config.node + "` says why"});
   return out;
@@ -200,7 +200,7 @@ Check check_backups(const Layout& layout, int64_t now) {
     if (!ledger.problem.empty())
       out.problems.push_back(
           {printable(ledger.problem),
-           "check the destination, take a backup, and run `kubus backup --verify " + destination +
+           "check the destination, take a backup, and run `kubus backup verify " + destination +
                "`"});
   }
   return out;
@@ -248,7 +248,7 @@ std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& co
   std::vector<Check> out{check_processes(layout, config)};
   check_own_system(layout, config, &out);
   out.push_back(check_disk(layout, config));
-  const std::string leases = read_or_empty(agents::lease_ends_file(layout.id()));
+  const std::string leases = read_or_empty(pool::lease_ends_file(layout.id()));
   if (!leases.empty() && lock_owner(layout.lock()) != 0)
     out.push_back(check_fences(layout, leases, now));
   out.push_back(check_certificates(layout, config, now));

@@ -5,14 +5,14 @@
 
 #include "agents/machine/commands/doctor/checks.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/host/node/lease_ends.h"
+#include "services/common/host/node/pool/lease_ends.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine::commands {
 
 Check check_fences(const Layout& layout, std::string_view lease_ends, int64_t now_unix_seconds) {
   Check out{"leases"};
-  const agents::LeaseEnds ends = agents::decode_lease_ends(lease_ends);
+  const pool::LeaseEnds ends = pool::decode_lease_ends(lease_ends);
   if (!ends.empty()) out.summary = fmt::format("{} held", ends.size());
   for (const auto& [uid, end] : ends) {
     if (bus::Duration(end.wall_ns) > std::chrono::seconds(now_unix_seconds)) continue;

@@ -12,14 +12,14 @@
 #include "agents/machine/session/waiting.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::machine::commands {
 
 Check judge_wireguard(const std::vector<Object>& reporters, const std::vector<Object>& peers) {
-  std::map<std::string_view, agents::WireguardPeer> published;
-  for (const Object& node : peers) published[node.name()] = agents::wireguard_peer_of(node);
+  std::map<std::string_view, pod_network::WireguardPeer> published;
+  for (const Object& node : peers) published[node.name()] = pod_network::wireguard_peer_of(node);
   // Other checks report these. Their reports are old, and nobody expects answers from them.
   for (const Object& node : reporters) {
     if (!is_ready_node(node)) published.erase(node.name());
@@ -33,12 +33,12 @@ Check judge_wireguard(const std::vector<Object>& reporters, const std::vector<Ob
     keys += published[name].key.empty() ? 0 : 1;
     behind_nat += published[name].tunnel_address ? 1 : 0;
     // Simulated nodes have no machine that would report its support.
-    if (published[name].key.empty() && node.annotation(agents::kWireguardSupportAnnotation)) {
+    if (published[name].key.empty() && node.annotation(pod_network::kWireguardSupportAnnotation)) {
       out.problems.push_back({fmt::format("{} has published no key, so its Pods are cut off", name),
                               "read network.log on its machine"});
     }
     for (std::string_view other :
-         split_text(node.annotation(agents::kUnreachedAnnotation).value_or(""), ',')) {
+         split_text(node.annotation(pod_network::kUnreachedAnnotation).value_or(""), ',')) {
       auto peer = published.find(other);
       if (peer == published.end() || !pairs.emplace(std::minmax(name, other)).second) continue;
       if (peer->second.tunnel_address) {
@@ -82,7 +82,7 @@ Check check_wireguard(Session& session, const ClusterConfig& config) {
   auto port =
       output_of_program({find_program("wg"), "show", layout.wireguard_interface(), "listen-port"});
   bool has_key = std::ranges::any_of(whole->items, [&](const Object& node) {
-    return node.name() == config.node && node.annotation(agents::kWireguardKeyAnnotation);
+    return node.name() == config.node && node.annotation(pod_network::kWireguardKeyAnnotation);
   });
   if (!port || *port != std::to_string(config.wireguard_port) ||
       (!has_key && out.problems.empty())) {

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "bus/kit/aside.h"
+#include "bus/kit/background.h"
 
 namespace kubus::agents {
 
@@ -17,7 +17,7 @@ class LatestWrite {
   // `write` must own all that it uses. Its failure is logged.
   void run(std::function<Status()> write) {
     uint64_t version = ++*latest_;
-    kit::run_aside(ports_, lane_, [version, latest = latest_, write = std::move(write)] {
+    kit::run_in_background(ports_, lane_, [version, latest = latest_, write = std::move(write)] {
       return version == *latest ? write() : Status();
     });
   }

@@ -6,7 +6,7 @@
 #include <optional>
 #include <sstream>
 
-namespace kubus::agents {
+namespace kubus::sockets {
 namespace {
 
 template <class Number>
@@ -59,4 +59,4 @@ std::vector<Listener> own_listeners() {
   return out;
 }
 
-}  // namespace kubus::agents
+}  // namespace kubus::sockets

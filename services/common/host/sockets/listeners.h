@@ -7,7 +7,7 @@
 
 #include "schemas/lib/base/ip.h"
 
-namespace kubus::agents {
+namespace kubus::sockets {
 
 struct Listener {
   ip::Address address;  // with the number 0: all addresses
@@ -21,4 +21,4 @@ std::vector<Listener> parse_listeners(std::istream& table, const std::string& pr
 // Returns the TCP and UDP sockets that wait for clients in this machine's network namespace.
 std::vector<Listener> own_listeners();
 
-}  // namespace kubus::agents
+}  // namespace kubus::sockets

@@ -8,9 +8,9 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/container_options.h"
-#include "services/common/host/node/docker_resolver.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/container_options.h"
+#include "services/common/host/node/containers/docker_resolver.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/kinds/images/uses.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/policy/policy.h"
@@ -26,14 +26,15 @@ struct InputKinds {
 };
 
 bool needs_own_kubelet(std::string_view annotation) {
-  constexpr std::array kOptions = {agents::kCarryLayers,    agents::kCarryVolumes,
-                                   agents::kDescribeImages, agents::kDeviceVolumes,
-                                   agents::kDockerResolver, agents::kFillFromImage,
-                                   agents::kKeepCompleted,  agents::kKeepContainerFiles,
-                                   agents::kNodeHostNames,  agents::kOwnHostNames,
-                                   agents::kUserName};
-  return is_among(kOptions, annotation) || annotation.starts_with(agents::stop_annotation("")) ||
-         annotation.starts_with(agents::restart_annotation(""));
+  constexpr std::array kOptions = {containers::kCarryLayers,    containers::kCarryVolumes,
+                                   containers::kDescribeImages, containers::kDeviceVolumes,
+                                   containers::kDockerResolver, containers::kFillFromImage,
+                                   containers::kKeepCompleted,  containers::kKeepContainerFiles,
+                                   containers::kNodeHostNames,  containers::kOwnHostNames,
+                                   containers::kUserName};
+  return is_among(kOptions, annotation) ||
+         annotation.starts_with(containers::stop_annotation("")) ||
+         annotation.starts_with(containers::restart_annotation(""));
 }
 
 Needs::Claim claim_in(const boost::json::value& spec, const storage::PodClaim& used) {

@@ -7,7 +7,7 @@
 
 #include "schemas/lib/base/lookup.h"
 #include "services/common/host/node/kubelet_address.h"
-#include "services/common/host/node/wireguard.h"
+#include "services/common/host/node/pod_network/wireguard.h"
 #include "services/common/kinds/images/pushed.h"
 
 namespace kubus::pushed {
@@ -19,7 +19,7 @@ std::optional<Rank> rank_of(const Object& node) {
     return std::nullopt;
   // Machines behind different NATs don't reach each other.
   return Rank(node.label(kKeeperLabel) == "false", node.label(kKeeperLabel) != "true",
-              node.annotation(agents::kTunnelAddressAnnotation).has_value(),
+              node.annotation(pod_network::kTunnelAddressAnnotation).has_value(),
               node.meta().creation_timestamp().value_or(0), node.name());
 }
 

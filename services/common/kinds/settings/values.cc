@@ -10,7 +10,7 @@
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 #include "services/common/net/url/url.h"
 
 namespace kubus::settings {
@@ -26,7 +26,7 @@ Result<DnsEntry> parse_dns_host(std::string_view text) {
   std::string name = to_lower(take_until(&text, '='));
   if (name.ends_with('.')) name.pop_back();
   auto address = ip::parse_address(text);
-  if (!agents::is_host_name(name) || !address)
+  if (!containers::is_host_name(name) || !address)
     return must_be("NAME=ADDRESS, such as corp.example=10.0.0.7");
   if (("." + name).ends_with(".cluster.local")) return must_be("a name outside cluster.local");
   return DnsEntry{name, ip::text_of(*address)};

@@ -1,6 +1,6 @@
 // Volumes of kubus.io/local that are btrfs subvolumes in their node's pool. Pure.
 //
-// host/node/pool_layout.h names the paths in a pool.
+// host/node/pool/pool_layout.h names the paths in a pool.
 #pragma once
 
 #include <algorithm>

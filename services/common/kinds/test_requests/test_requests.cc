@@ -9,7 +9,7 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/containers/pod_options.h"
 
 namespace kubus::test_requests {
 namespace {
@@ -110,7 +110,8 @@ std::vector<Baseline*> next_round(Plan& plan, std::map<const Baseline*, int>* or
 std::vector<Target> service_targets(const Object& service, const json::value& spec) {
   std::vector<Target> out;
   if (object_in(spec, "selector").empty() || text_in(spec, "type") == "ExternalName") return out;
-  if (service.annotation(agents::kAllPorts) == "true") return out;  // its own ports mean nothing
+  if (service.annotation(containers::kAllPorts) == "true")
+    return out;  // its own ports mean nothing
   for (const json::value& port : array_in(spec, "ports")) {
     std::string_view protocol = text_in(port, "protocol");
     if (!protocol.empty() && protocol != "TCP") continue;

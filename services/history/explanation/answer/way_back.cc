@@ -12,9 +12,9 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/guest_network.h"
-#include "services/common/host/node/node_route.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
+#include "services/common/host/node/pod_network/guest_network.h"
+#include "services/common/host/node/pod_network/node_route.h"
 #include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/nodes/holder.h"
@@ -33,7 +33,7 @@ namespace {
 
 using diagnosis::Reason;
 using diagnosis::Topic;
-using inquiry::UndoStep;
+using undo::UndoStep;
 
 std::string placement_advice(const diagnosis::Finding& finding) {
   const diagnosis::Report& report = finding.report;
@@ -105,13 +105,13 @@ std::optional<std::string> guest_advice(const Case& problem) {
       !guests::is_guest(problem.workload))
     return std::nullopt;
   if (finding.reason == Reason::kNodeNotReady &&
-      !agents::internal_address_of(problem.workload, ip::Family::kV4))
+      !pod_network::internal_address_of(problem.workload, ip::Family::kV4))
     return fmt::format(
         "give the machine that address, or run `kubus node remove {}` and invite it with its own",
         finding.subject.name);
   const auto* status = problem.workload.as<core::v1::Node>()->status();
   if (finding.reason == Reason::kNodeNotReady &&
-      status_of_condition(status, agents::kPodNetworkIncomplete) == "True")
+      status_of_condition(status, pod_network::kPodNetworkIncomplete) == "True")
     return "repair or remove the node that the report names";
   return fmt::format(
       "check the guest's kubelet; if the machine is gone, `kubus node remove {} --lost`",
@@ -132,7 +132,7 @@ std::string node_advice(const diagnosis::Finding& finding) {
     return "free some on its machine, or add a node";
   }
   if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
-  if (finding.message == agents::kNoPodRange) return "add a range with `kubus range add CIDR`";
+  if (finding.message == pod_network::kNoPodRange) return "add a range with `kubus range add CIDR`";
   return fmt::format(
       "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
       finding.subject.name);
@@ -342,7 +342,7 @@ struct Trial {
   std::optional<Change> obstacle = {};  // of the only later command that is in the way
 };
 
-std::optional<Change> only_obstacle_of(Reader& reader, const inquiry::UndoPlan& plan) {
+std::optional<Change> only_obstacle_of(Reader& reader, const undo::UndoPlan& plan) {
   std::optional<Change> out;
   for (const UndoStep& step : plan.steps) {
     auto conflicts = [&](const inquiry::FieldChange& field) {
@@ -366,7 +366,7 @@ std::optional<Change> only_obstacle_of(Reader& reader, const inquiry::UndoPlan& 
 }
 
 // Returns a sentence about the objects that the undo deletes; "" if there are none.
-std::string deletions_by(const inquiry::UndoPlan& plan, const ObjectKey& target) {
+std::string deletions_by(const undo::UndoPlan& plan, const ObjectKey& target) {
   std::vector<std::string> names;
   for (const UndoStep& step : plan.steps) {
     if (step.action == UndoStep::Action::kDelete)
@@ -377,10 +377,10 @@ std::string deletions_by(const inquiry::UndoPlan& plan, const ObjectKey& target)
   return names.empty() ? "" : fmt::format("It deletes {}.", fmt::join(names, " and "));
 }
 
-std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
+std::string side_effects(const undo::UndoPlan& plan, const Change& change,
                          const ObjectKey& target) {
   auto widens = std::ranges::find_if(plan.steps, [&](const UndoStep& step) {
-    return step.key != target && !inquiry::access_warning(step).empty();
+    return step.key != target && !undo::access_warning(step).empty();
   });
   if (widens != plan.steps.end()) {
     return fmt::format("It can also widen access, by {}: see its plan.",
@@ -410,8 +410,8 @@ std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
 // `target`: the object that the undo must change or delete.
 Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   if (change.by_cluster || change.delivery || !reader.status()) return {};
-  auto plan = inquiry::plan_undo(reader.source(), change.revision, inquiry::UndoScope::kNearby);
-  Status checked = plan ? inquiry::dry_run_undo(reader.source(), &*plan) : Status(plan.error());
+  auto plan = undo::plan_undo(reader.source(), change.revision, undo::UndoScope::kNearby);
+  Status checked = plan ? undo::dry_run_undo(reader.source(), &*plan) : Status(plan.error());
   bool on_file = plan && !checked && checked.error().code == Code::kMethodNotAllowed;
   if (!checked && !on_file) {
     Code code = checked.error().code;
@@ -425,7 +425,7 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   if (step == plan->steps.end()) return {};
   if (step->action != UndoStep::Action::kNothing) {
     std::string remark =
-        change.by_helm ? std::string(inquiry::kHelmWarning) : side_effects(*plan, change, target);
+        change.by_helm ? std::string(undo::kHelmWarning) : side_effects(*plan, change, target);
     remark = joined(on_file ? "In a recording, this undo is checked only for conflicts." : "", " ",
                     remark);
     return {true, joined(deletions_by(*plan, target), " ", remark)};

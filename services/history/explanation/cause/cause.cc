@@ -12,7 +12,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
@@ -429,8 +429,9 @@ class Investigation {
   bool waits_for_range(const std::string& name) {
     boost::json::object node = json_of(reader_.get({&schema::builtin_kind("", "nodes"), "", name}));
     return std::ranges::any_of(
-        array_in(object_in(node, "status"), "conditions"),
-        [](const auto& c) { return text_in(c.as_object(), "message") == agents::kNoPodRange; });
+        array_in(object_in(node, "status"), "conditions"), [](const auto& c) {
+          return text_in(c.as_object(), "message") == pod_network::kNoPodRange;
+        });
   }
 
   bool report_fault(const Dependencies& around) {
@@ -742,7 +743,7 @@ Evidence evidence_of_pods(Reader& reader, const Case& problem, Explanation* out)
   const bool of_machine =
       std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kNodeCloned, kStoreFull},
                          problem.finding.reason) > 0 &&
-      problem.finding.message != agents::kNoPodRange;
+      problem.finding.message != pod_network::kNoPodRange;
   return {.nobody = {.saw_all = true, .fault = of_machine ? Fault::kMachine : Fault::kNone}};
 }
 

@@ -234,7 +234,7 @@ class Trail {
     if (!last && clues_.has_output && !clues_.of_peer()) return;  // it has never been needed
     // Compose gives a migration a Service too, but a Job that has ended is no backend.
     if (backend && !peer.addressed && backend.kind().builtin_resource() == "jobs" &&
-        inquiry::has_finished(backend.kind(), json_of(backend)))
+        undo::has_finished(backend.kind(), json_of(backend)))
       return;
     auto finding = reader_.diagnose(backend ? backend.key() : key, true);
     bool in_time =

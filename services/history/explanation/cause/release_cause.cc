@@ -44,8 +44,8 @@ Aftermath aftermath_of(Reader& reader, const std::string& ns, const releases::Co
   Aftermath out{release.revision(), undo_in_force(reader, ns, release.revision())};
   const std::vector<Object> all = reader.list_if_permitted(snapshots::kind(), ns);
   for (const Object& taken : all) {
-    if (!inquiry::precedes_request(taken, text_of(release.changes.front()->request_id()))) continue;
-    const Object snapshot = inquiry::before_first_try(taken, all);
+    if (!undo::precedes_request(taken, text_of(release.changes.front()->request_id()))) continue;
+    const Object snapshot = undo::before_first_try(taken, all);
     auto returns_to_it = [&](const Object& object) {
       const snapshots::Revert revert(object);
       return revert.snapshot == snapshot.name() && revert.phase != snapshots::RevertPhase::kFailed;

@@ -2,7 +2,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/common/kinds/balancing/node_addresses.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/policy/policy.h"
@@ -261,7 +261,7 @@ std::optional<Change> stop_of(Reader& reader, const Object& workload) {
   for (const Object& pod : some_pods_of(reader, workload, {})) {
     const boost::json::object spec = pod_spec_in(pod);
     for (const boost::json::value& container : array_in(spec, "containers")) {
-      const std::string mark = agents::stop_annotation(text_in(container, "name"));
+      const std::string mark = containers::stop_annotation(text_in(container, "name"));
       if (pod.terminating() || pod.annotation(mark) != "true") continue;
       const auto stops = touching(changes_of(reader, pod.key()), {fmt::format("[{}]", mark)});
       if (!stops.empty() && !stops.front().fields.empty()) return stops.front();

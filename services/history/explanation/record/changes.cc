@@ -10,7 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
-#include "services/common/host/node/container_options.h"
+#include "services/common/host/node/containers/container_options.h"
 #include "services/history/explanation/record/gitops.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/request.h"
@@ -125,7 +125,7 @@ Change change_of(const kit::EventView& event) {
   out.by_undo = text_of(event->manager()) == patch::kUndoManager;
   out.commit = releases::commit_in(text_of(event->request_id()));
   out.provenance = inquiry::provenance_of(event);
-  out.by_helm = inquiry::made_by_helm(event);
+  out.by_helm = undo::made_by_helm(event);
   return out;
 }
 
@@ -211,8 +211,8 @@ bool removes_one_off(Reader& reader, const Change& change) {
   if (change.type != Change::Type::kDeleted || change.object.kind->builtin_resource() != "pods")
     return false;
   const Object pod = reader.get(change.object, Revision(change.revision - 1));
-  return pod && (pod.annotation(agents::kAttended) == "true" ||
-                 inquiry::has_finished(pod.kind(), json_of(pod)));
+  return pod && (pod.annotation(containers::kAttended) == "true" ||
+                 undo::has_finished(pod.kind(), json_of(pod)));
 }
 
 Object last_version_of(Reader& reader, const ObjectKey& key) {

@@ -99,7 +99,7 @@ class SyncSearch {
   SyncSearch(Reader& reader, const kit::EventView& event, Sync* out)
       : reader_(reader),
         event_(event),
-        marks_(object_in(inquiry::object_or_metadata(event), "metadata")),
+        marks_(object_in(undo::object_or_metadata(event), "metadata")),
         out_(*out) {
     auto range = inquiry::history_range(reader);
     has_status_ = range && event.revision() > range->oldest;

@@ -13,7 +13,7 @@
 #include "bus/host/library_lock.h"
 #include "bus/ports/lanes.h"
 #include "schemas/lib/base/lifetime.h"
-#include "services/common/host/node/pool_layout.h"
+#include "services/common/host/node/pool/pool_layout.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
@@ -29,7 +29,7 @@ constexpr const char* kSetFence = R"(table inet kubus-lease {{
 }}
 )";
 
-std::string fence_commands(const std::optional<agents::LeaseEnd>& end, bus::Instant now) {
+std::string fence_commands(const std::optional<pool::LeaseEnd>& end, bus::Instant now) {
   using namespace std::chrono;
   if (!end) return kLiftFence;
   const int64_t left = duration_cast<milliseconds>(end->at - now).count();
@@ -64,7 +64,7 @@ Status run_nftables_in(const std::string& path, const std::string& commands) {
 }
 
 Status write_probe(const std::string& state_dir) {
-  const agents::PoolLayout pool(state_dir);
+  const pool::PoolLayout pool(state_dir);
   if (!exists(pool.volumes())) return Error(Code::kUnavailable, "the pool isn't mounted");
   const std::string path = pool.root() + "/probe";
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_DSYNC, kSecretMode);
@@ -84,7 +84,7 @@ class KernelLeases final : public LeaseEdge {
         file_(std::move(file)) {}
 
   // The paths are kept, so that a renewal doesn't need the runtime.
-  void fence(const std::string& sandbox, std::optional<agents::LeaseEnd> end, Done done) override {
+  void fence(const std::string& sandbox, std::optional<pool::LeaseEnd> end, Done done) override {
     if (networks_.contains(sandbox)) return apply(networks_.at(sandbox), end, done);
     std::erase_if(networks_, [](const auto& one) { return !exists(one.second); });
     runtime_.sandbox_network(
@@ -97,12 +97,10 @@ class KernelLeases final : public LeaseEdge {
         }));
   }
 
-  agents::LeaseEnds recall() const override {
-    return agents::decode_lease_ends(read_or_empty(file_));
-  }
+  pool::LeaseEnds recall() const override { return pool::decode_lease_ends(read_or_empty(file_)); }
 
-  Status remember(const agents::LeaseEnds& ends) override {
-    if (!ends.empty()) return write_atomically(file_, agents::encode_lease_ends(ends));
+  Status remember(const pool::LeaseEnds& ends) override {
+    if (!ends.empty()) return write_atomically(file_, pool::encode_lease_ends(ends));
     return std::remove(file_.c_str()) == 0 || errno == ENOENT ? Status() : errno_error(file_);
   }
 
@@ -111,7 +109,7 @@ class KernelLeases final : public LeaseEdge {
   }
 
  private:
-  void apply(const std::string& network, std::optional<agents::LeaseEnd> end, Done done) {
+  void apply(const std::string& network, std::optional<pool::LeaseEnd> end, Done done) {
     auto job = [network, lifts = !end, commands = fence_commands(end, ports_.clock.now())] {
       return lifts && !exists(network) ? Status() : run_nftables_in(network, commands);
     };

@@ -11,7 +11,7 @@
 
 namespace kubus::kubelet {
 
-// `file`: see agents::lease_ends_file(). `runtime` outlives the result.
+// `file`: see pool::lease_ends_file(). `runtime` outlives the result.
 std::shared_ptr<LeaseEdge> make_kernel_leases(bus::Ports ports, Runtime& runtime,
                                               std::string state_dir, std::string file);
 

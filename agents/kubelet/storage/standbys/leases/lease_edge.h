@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "schemas/lib/base/result.h"
-#include "services/common/host/node/lease_ends.h"
+#include "services/common/host/node/pool/lease_ends.h"
 
 namespace kubus::kubelet {
 
@@ -17,12 +17,11 @@ class LeaseEdge {
 
   // Lets the sandbox send and receive packets until `end`, or without a limit. That holds without
   // the kubelet. After an error, the earlier limit stays.
-  virtual void fence(const std::string& sandbox, std::optional<agents::LeaseEnd> end,
-                     Done done) = 0;
+  virtual void fence(const std::string& sandbox, std::optional<pool::LeaseEnd> end, Done done) = 0;
 
   // They outlast the kubelet, but no boot.
-  virtual agents::LeaseEnds recall() const = 0;
-  virtual Status remember(const agents::LeaseEnds& ends) = 0;
+  virtual pool::LeaseEnds recall() const = 0;
+  virtual Status remember(const pool::LeaseEnds& ends) = 0;
 
   // Writes durably to the pool. A pool that is only full passes. It may never call back.
   virtual void probe_pool(Done done) = 0;
