@@ -16,7 +16,7 @@ constexpr std::array<std::string_view, 8> kFirstVerbs{"up",   "compose", "apply"
                                                       "logs", "why",     "undo",  "ui"};
 
 std::string row(std::string_view name, std::string_view summary) {
-  return fmt::format("  {:13} {}\n", name, summary);
+  return fmt::format("  {:14} {}\n", name, summary);
 }
 
 // Returns the subcommand in a form or an example: "up" for "compose up [SERVICE…]".

@@ -7,7 +7,7 @@
 namespace kubus::cli {
 
 Result<std::shared_ptr<PrivateReplay>> start_planning_replay(const std::string& file) {
-  auto started = PrivateReplay::start({.file = file, .api = "127.0.0.1:0", .facts = true});
+  auto started = PrivateReplay::start({.file = file, .api = "127.0.0.1:0", .standing = true});
   if (!started) return started.error();
   return std::shared_ptr<PrivateReplay>(*std::move(started));
 }

@@ -266,7 +266,8 @@ extern const Verb kVerb{
     .scope = VerbScope::kAnywhere,
     .subcommands =
         {{"create", "Create a person with a token, or a program on the bus",
-          "role namespace create-namespace all-namespaces group expires kubeconfig may out local",
+          "role namespace create-namespace all-namespaces group expires kubeconfig server may out "
+          "local",
           "With `--role` or `--group`, the user is a person with a token for `kubus` and "
           "`kubectl`. With `--may`, it is a program on the bus, whose credentials work from any "
           "machine, with TLS: the first such user opens the port for other machines."},

@@ -238,7 +238,7 @@ class ProblemReader {
   std::optional<verdict::Subject> compared(const ObjectKey& key) {
     if (comparisons_++ >= kMaxDiagnoses) return std::nullopt;
     auto standing = [&](diagnosis::View& view) {
-      return releases::standing_of(view, view.find(key).value_or(Object()));
+      return releases::object_state_of(view, view.find(key).value_or(Object()));
     };
     verdict::Subject out;
     out.watched.any_reason = true;

@@ -30,8 +30,6 @@ namespace kubus::store {
 namespace private_network {
 namespace {
 
-using namespace agents;  // NOLINT(google-build-using-namespace)
-
 constexpr const char* kControlPlaneRole = "node-role.kubernetes.io/control-plane";
 
 const schema::KindInfo& nodes() {

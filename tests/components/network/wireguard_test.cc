@@ -18,7 +18,6 @@ namespace kubus::network {
 namespace {
 
 namespace json = boost::json;
-using namespace agents;  // NOLINT(google-build-using-namespace)
 using std::chrono::seconds;
 using store::testing::Got;
 using ::testing::HasSubstr;

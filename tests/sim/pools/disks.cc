@@ -104,7 +104,7 @@ Status enter_own_mounts() {
 
 void create_pool(const std::string& disk) {
   must(make_directories(disk));
-  must(pool::set_up_pool_file(disk, agents::kMinPoolBytes, 0));
+  must(pool::set_up_pool_file(disk, pool::kMinPoolBytes, 0));
 }
 
 // The unmount commits, but only to the file that is then dropped.

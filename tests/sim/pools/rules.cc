@@ -91,7 +91,7 @@ bool Rules::fits(const Machine& machine, const Application& application,
   }
   // The old content of a part goes only after the new one is written.
   const int64_t written = (std::ssize(replaced) + 1) * part_bytes;
-  return staying.bytes() + written + kMetadataBytes <= agents::kMinPoolBytes;
+  return staying.bytes() + written + kMetadataBytes <= pool::kMinPoolBytes;
 }
 
 // ---- 2: newer files stay ----

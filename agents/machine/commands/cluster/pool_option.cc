@@ -27,11 +27,11 @@ Status set_up_pool(const Command& call, const ClusterConfig& config, const Layou
   constexpr int64_t kMebibyte = 1 << 20;
   const std::string value = call.options.text("pool"), kubelet = layout.kubelet();
   const int64_t bytes = Quantity::parse(value).value_or(Quantity()).units();
-  if (!value.starts_with('/') && bytes < agents::kMinPoolBytes) {
+  if (!value.starts_with('/') && bytes < pool::kMinPoolBytes) {
     return Error(Code::kBadRequest,
                  fmt::format("--pool takes a size of at least {}Mi, such as 20Gi, or the absolute "
                              "path of a directory on btrfs, not \"{}\"",
-                             agents::kMinPoolBytes / kMebibyte, printable(value)));
+                             pool::kMinPoolBytes / kMebibyte, printable(value)));
   }
   if (config.node.empty())
     return Error(Code::kBadRequest, "--pool needs a node, but this machine runs none");

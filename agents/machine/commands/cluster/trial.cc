@@ -268,8 +268,7 @@ Status give_trial_a_pool(Session& session, const std::string& node) {
     }
   }
   if (shares == 0) return {};
-  const auto size =
-      static_cast<int64_t>((shares / agents::kMinPoolBytes + 1) * agents::kMinPoolBytes);
+  const auto size = static_cast<int64_t>((shares / pool::kMinPoolBytes + 1) * pool::kMinPoolBytes);
   if (Status s = check_room(session.layout(), others + size); !s) return s;
   if (Status s = pool::set_up_pool_file(session.layout().kubelet(), size, 0); !s) return s;
   for (int i = 0; i < kMaxPolls && session.run_for(kPoll); ++i) {
