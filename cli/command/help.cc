@@ -105,8 +105,16 @@ HelpTopic topic_of(const Verb& verb, const Subcommand& subcommand) {
     const auto found = std::ranges::find(all, name, &Option::name);
     if (found != all.end()) out.options.push_back(*found);
   }
+  for (const auto& [name, help] : subcommand.meanings) {
+    const auto declared = std::ranges::find(all, name, &Option::name);
+    if (declared == all.end()) continue;
+    std::erase_if(out.options, [&](const Option& o) { return o.name == declared->name; });
+    Option& shown = out.options.emplace_back(*declared);
+    shown.help = help;
+    shown.fallback.reset();
+  }
   std::ranges::copy_if(all, std::back_inserter(out.inherited), [&](const Option& o) {
-    return !has_name(subcommand.options, o.name) &&
+    return std::ranges::count(out.options, o.name, &Option::name) == 0 &&
            (has_name(verb.shared_options, o.name) ||
             (has_name("help state kubeconfig context server", o.name) &&
              subcommands_with(verb, o.name).empty()));

@@ -34,6 +34,13 @@ TEST(Help, ASubcommandShowsOnlyItsOwnOptionsAndExamples) {
   EXPECT_THAT(help_of(compose), Not(HasSubstr("--tail")));
 }
 
+TEST(Help, AnOptionCanMeanSomethingElseInOneSubcommand) {
+  const Verb& node = *find_verb("node");
+  EXPECT_THAT(help_of(node, {"remove"}), HasSubstr("Also evict"));
+  EXPECT_THAT(help_of(node, {"failover"}), HasSubstr("Also switch"));
+  EXPECT_THAT(help_of(node, {"failover"}), Not(HasSubstr("Also evict")));
+}
+
 TEST(Help, EachSubcommandHasAFormAndNamesOnlyDeclaredOptions) {
   for (const Verb* v : all_verbs()) {
     const Options declared = options_of(*v);
@@ -41,7 +48,9 @@ TEST(Help, EachSubcommandHasAFormAndNamesOnlyDeclaredOptions) {
       const HelpTopic topic = topic_of(*v, one);
       EXPECT_FALSE(topic.usage.empty()) << topic.command;
       EXPECT_LE(one.summary.size(), 78U) << topic.command;
-      for (const std::string& name : split(one.options + " " + v->shared_options, ' ')) {
+      std::vector<std::string> names = split(one.options + " " + v->shared_options, ' ');
+      for (const auto& meaning : one.meanings) names.push_back(meaning.first);
+      for (const std::string& name : names) {
         if (name.empty()) continue;
         EXPECT_EQ(std::ranges::count(declared.all(), name, &Option::name), 1) << name;
       }

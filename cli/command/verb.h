@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/command/machine.h"
@@ -48,6 +49,8 @@ struct Subcommand {
   std::string summary;       // as a verb's
   std::string options = {};  // their names, separated by spaces; the verb declares them
   std::string details = {};
+  // Options by name, with the help that they have here in place of their own text and default.
+  std::vector<std::pair<std::string, std::string>> meanings = {};
 };
 
 // The sections of help and manual, in their order.

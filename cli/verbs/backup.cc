@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include "cli/command/on_machine.h"
 #include "cli/history/export.h"
 
@@ -48,6 +50,12 @@ std::vector<std::string> as_option(const Options& options, std::vector<std::stri
 }
 
 Status save(Session& session, const std::string& path) {
+  if (find_subcommand(kVerb, path) != nullptr) {
+    fmt::print(stderr,
+               "warning: this saves a backup in the file {0}. The subcommand needs an argument; "
+               "see `kubus help backup {0}`\n",
+               path);
+  }
   return export_archive(session, {.path = path, .with_secrets = true, .progress = print_progress});
 }
 

@@ -414,7 +414,7 @@ extern const Verb kVerb{
                  {"kubus image remove kubus.local/web:1"}},
     .declare = declare,
     .run = run,
-    .subcommands = {{"import", "Import image files, or push them to a namespace", "cli timeout",
+    .subcommands = {{"import", "Import image files, or push them to a namespace", "cli",
                      "On a machine of the cluster, an imported image keeps its name, and all "
                      "namespaces can use it. From elsewhere or with -n, it is pushed to one "
                      "namespace, whose Pods name it cluster.kubus.local/NAMESPACE/NAME:TAG."},

@@ -176,12 +176,13 @@ extern const Verb kVerb{
          {"switchover", "Move the claims of a working node to their standbys, and lose nothing",
           "force delete-emptydir-data grace-period max-pause timeout",
           "The node's other claims and Pods stay."},
-         {"failover", "Start the applications of a dead node on the standbys of their claims",
+         {"failover",
+          "Start the applications of a dead node on the standbys of their claims",
           "yes force timeout",
-          "All writes since the last copies are lost. It shows their age, asks, and waits up to 10 "
-          "minutes for the Pods. With --force it also switches if the node still answers, or the "
-          "Pods don't fit. If a working node has older files than some of its standbys, it "
-          "switches only those."},
+          "All writes since the last copies are lost. It shows their age, and asks. If a working "
+          "node has older files than some of its standbys, it switches only those.",
+          {{"force", "Also switch if the node still answers, or the Pods don't fit"},
+           {"timeout", "Longest time to wait for the Pods (default: 10m)"}}},
          {"invite", "Admit a machine with Kubernetes' own kubelet as a guest node",
           "address dir os ttl",
           "It writes the files that the machine needs. Repeat it for a new token. Run it on the "

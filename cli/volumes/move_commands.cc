@@ -59,14 +59,16 @@ Status run_move(const Invocation& call, const std::string& claim) {
 
 VolumeTopic move_topic() {
   return {
-      .commands = {{{"move", "Move a claim to another node or class",
+      .commands = {{{"move",
+                     "Move a claim to another node or class",
                      "to class no-wait max-pause force delete-emptydir-data grace-period",
                      "It copies the files while the claim's Pods run, evicts the Pods for the last "
                      "differences, and lets them start on the other node. Their other local claims "
                      "move too. The move is an object, and continues without this command. If it "
                      "fails, the Pods run on the old files. With --class it converts the claim, by "
                      "default on the same node. Snapshots stay behind. Without --to and --class, "
-                     "it switches to the claim's standby."},
+                     "it switches to the claim's standby.",
+                     {{"to", "The node"}}},
                     "CLAIM [--to NODE] [--class NAME]",
                     1,
                     1,

@@ -219,11 +219,14 @@ VolumeTopic snapshot_topic() {
                     0,
                     1,
                     with_snapshots<run_snapshots>},
-                   {{"revert", "Return the files of a claim to a snapshot", "to dry-run no-wait",
+                   {{"revert",
+                     "Return the files of a claim to a snapshot",
+                     "to dry-run no-wait",
                      "A time, such as 14:01:55 or -2h, means the last snapshot up to then. The "
                      "Pods of all claims in the snapshot are replaced. Their present files are set "
                      "aside, so `kubus undo last --with-data` takes the revert back. It continues "
-                     "without this command; without --to, the command follows it again."},
+                     "without this command; without --to, the command follows it again.",
+                     {{"to", "The snapshot, or a time"}}},
                     "CLAIM --to SNAPSHOT|TIME",
                     1,
                     1,
