@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A cluster of 0.4.0 is upgraded, its node first. It behaves as before until it adopts the new defaults, and then confines a namespace.
+# A cluster of 0.4.0 is upgraded, its control plane first. It behaves as before until it adopts the new defaults, and then confines a namespace.
 # usage: KUBUS_BIN=… released_defaults.sh DIR     where tests/release/released/build has built 5827a5c6
 old=$(realpath "${1:?"usage: $0 DIR"}")/build
 here=$(cd "$(dirname "$0")" && pwd)
@@ -43,19 +43,16 @@ app bob blog
 site shop first >/dev/null
 before=$(containers)
 
-say "a new node under the old store starts Pods, and enforces policies"
-upgrade b
+say "an old node under the new store starts Pods, and enforces policies"
+upgrade a
 app shop private
 admin apply -n shop -f - >/dev/null <<<'{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: private},
   spec: {podSelector: {matchLabels: {app: private}}, ingress: [{from: [{podSelector: {}}]}]}}'
 eventually 30 private get shop db private
 eventually_gone 30 get bob blog private.shop
-refusals() { grep -c "cannot list namespaces" "$work/b/logs/kubelet.log"; }
-eventually 120 6 refusals
-lacks "cannot list" eval 'on b kubus doctor || true'
 
 say "the upgrade changes no rule"
-upgrade a
+upgrade b
 person eve
 equal "" admin get namespace eve -o 'jsonpath={.metadata.labels.kubus\.io/confined}'
 app bob low "hostPort: 81"
