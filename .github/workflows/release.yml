@@ -43,6 +43,7 @@ jobs:
       - run: sudo compose/release --save-disk
       - name: Run the quickstart's application with an image from a public registry (untried)
         run: |
+          sudo rm -rf build/debian13 build/archive/*/tree # a node refuses Pods on a full disk
           sudo sh build/archive/kubus-*-linux-amd64
           sudo tests/release/from_registry
       # A signature is public too, so a trial ends here.

@@ -111,6 +111,7 @@ def deploy(w: World) -> None:
             page.through(6)
     w.await_page(NOTES, "<li>first")
     first_month(w)
+    one_server(w)
     with Page("guides/undo-a-migration", w.named) as page:
         page.through(5)
     w.check_rest(m1)
@@ -126,6 +127,20 @@ def first_month(w: World) -> None:
         page.through(6)
     w.await_page(NOTES, "<ul><li>first")
     w.await_page("https://ideas.example.com", "<ul></ul>")
+
+
+def one_server(w: World) -> None:
+    m1 = w.named["m1"]
+    w.configure_rclone(m1)
+    with Page("guides/one-server", w.named) as page:
+        page.through(3)
+        w.fetch(NOTES, b"text=unsaved")
+        page.through(4)
+        w.await_page(NOTES, "<ul><li>first")
+        check("unsaved" not in w.fetch(NOTES), "the database isn't restored")
+        before = sh(m1, containers := "kubus get pods -n notes -l kubus.io/compose-service=db -o 'jsonpath={..containerID}'")
+        page.through(5)
+    check(bool(before) and sh(m1, containers) == before, "the installation has restarted the database")
 
 
 def production(w: World) -> list[Machine]:
