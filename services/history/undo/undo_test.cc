@@ -194,7 +194,7 @@ TEST(Revert, RemovesTheEntriesOfNewMaps) {
             json::parse(R"({"a":null,"b":{"d":3}})"));
 }
 
-TEST(undo::UndoStep, ThePatchOfTheNewestVersionHasNoFieldOfTheServer) {
+TEST(UndoStep, ThePatchOfTheNewestVersionHasNoFieldOfTheServer) {
   json::value before =
       json::parse(R"({"metadata":{"uid":"u","resourceVersion":"7"},"data":{"a":"1"}})");
   json::value after = json::parse(
@@ -204,7 +204,7 @@ TEST(undo::UndoStep, ThePatchOfTheNewestVersionHasNoFieldOfTheServer) {
   EXPECT_EQ(step.body, json::parse(R"({"metadata":{"labels":null},"data":{"a":"1"}})"));
 }
 
-TEST(undo::UndoStep, AJobReturnsWithoutItsFormerUid) {
+TEST(UndoStep, AJobReturnsWithoutItsFormerUid) {
   json::value job = json::parse(R"({"metadata":{"name":"j"},"spec":{"selector":{},
     "template":{"metadata":{"labels":{"a":"b","controller-uid":"u"}}}}})");
   undo::UndoStep step =
@@ -212,7 +212,7 @@ TEST(undo::UndoStep, AJobReturnsWithoutItsFormerUid) {
   EXPECT_EQ(step.body.at("spec"), json::parse(R"({"template":{"metadata":{"labels":{"a":"b"}}}})"));
 }
 
-TEST(undo::UndoStep, AClaimGetsItsRetainedVolumeOrItsDataIsLost) {
+TEST(UndoStep, AClaimGetsItsRetainedVolumeOrItsDataIsLost) {
   undo::UndoStep claim = undo::plan_step({{&kind("", "persistentvolumeclaims"), "n", "c"},
                                           json::parse(R"({"spec":{"volumeName":"v"}})"),
                                           nullptr,
