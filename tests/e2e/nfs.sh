@@ -108,7 +108,7 @@ kubus delete pvc data >/dev/null
 eventually 20 "VolumeFailedDelete: can't reach" events
 kill -STOP "$(pid_of cloud)" # otherwise it could delete the volume and exit before it is killed
 start_server
-kill_component cloud
+kill -9 "$(pid_of cloud)" # its successor exits after the deletion, so a poll could miss it
 eventually_gone 40 kubus get pv "$volume"
 refuse "No such file" ls "$share/$volume"
 eventually_gone 10 grep -q '"cloud"' "$KUBUS_STATE/run/status.json"
