@@ -7,6 +7,7 @@
 #include <string>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/controllers/guards/exemptions.h"
 #include "services/history/inquiry/people.h"
