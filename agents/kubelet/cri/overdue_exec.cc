@@ -57,6 +57,12 @@ std::optional<ContainerProcess> read_process(int pid) {
                           .outputs = pipes_of(pid, {STDOUT_FILENO, STDERR_FILENO})};
 }
 
+// Unlike an earlier scan, this knows of a child that has just started, and of one that has ended
+// but isn't collected yet. On a busy machine a parent can wait long for its turn.
+bool has_children_now(int pid) {
+  return !read_or_empty(fmt::format("/proc/{0}/task/{0}/children", pid)).empty();
+}
+
 ContainerProcesses read_processes(const std::string& container) {
   ContainerProcesses out;
   for (int pid : numbers_in("/proc")) {
@@ -106,7 +112,7 @@ bool RunningCommands::is_alone(const OverdueExec& exec) const {
 }
 
 void kill_overdue(const OverdueExec& exec) {
-  constexpr int kRounds = 10, kGentleRounds = 8, kPauseMilliseconds = 50;
+  constexpr int kRounds = 16, kGentleRounds = 14, kPauseMilliseconds = 50;
   ContainerProcesses all = read_processes(exec.container);
   const std::optional<ExecTrace> trace = trace_exec(all, exec);
   for (int round = 0; trace && round < kRounds; ++round) {
@@ -115,7 +121,9 @@ void kill_overdue(const OverdueExec& exec) {
     const bool spares_parents = exec.is_probe && round < kGentleRounds;
     for (int pid : left) {
       auto is_child = [&](int other) { return all.by_pid[other].parent == pid; };
-      if (!spares_parents || std::ranges::none_of(left, is_child)) ::kill(pid, SIGKILL);
+      if (spares_parents && (std::ranges::any_of(left, is_child) || has_children_now(pid)))
+        continue;
+      ::kill(pid, SIGKILL);
     }
     ::poll(nullptr, 0, kPauseMilliseconds);
     all = read_processes(exec.container);

@@ -32,7 +32,7 @@ class RunningCommands {
 
 // Kills the command's processes. Those of a probe end the deepest first, so that their parents
 // collect them. A hook ends before its children, because it must not go on to its next step.
-// Returns when none is left, or after half a second. It may block for longer on a process that
+// Returns when none is left, or after about a second. It may block for longer on a process that
 // hangs.
 void kill_overdue(const OverdueExec& exec);
 
