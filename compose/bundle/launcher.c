@@ -60,6 +60,20 @@ static void start_read_only(char** words) {
   fexecve(fd, words, environ);
 }
 
+// `crun exec` ignores the container's oomScoreAdj, so the kernel would kill the application for a
+// greedy command. The command inherits the value that this sets.
+static void adopt_oom_score(const char* process_file) {
+  static const char kField[] = "\"oomScoreAdj\":";
+  FILE* in = fopen(process_file, "re");
+  char* text = NULL;
+  size_t size = 0;
+  if (in == NULL || getdelim(&text, &size, '\0', in) < 0) return;
+  const char* field = strstr(text, kField);
+  if (field == NULL) return;
+  int out = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+  if (out >= 0) dprintf(out, "%ld", strtol(field + strlen(kField), NULL, 10));
+}
+
 // crun starts itself again from a read-only copy, so that no container can change its file. That
 // copy would find no library beside it, and a container must not inherit the loader's descriptor.
 // So crun is the argument of its loader, and copies that. If the loader is read-only from the
@@ -70,6 +84,9 @@ static _Noreturn void start_crun(const char* bundle, int argc, char** argv) {
   char** words = calloc(sizeof start / sizeof *start + argc, sizeof *words);
   if (words == NULL) fail("start", "crun");
   memcpy(mempcpy(words, start, sizeof start), argv + 1, (argc - 1) * sizeof *words);
+  for (int i = 1; i + 1 < argc; ++i) {
+    if (strcmp(argv[i], "--process") == 0) adopt_oom_score(argv[i + 1]);
+  }
   start_read_only(words);
   execv(words[0], words);
   fail("start", words[0]);

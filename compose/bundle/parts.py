@@ -9,7 +9,7 @@ INTRODUCTION = """# The parts of Kubus {version}
 Kubus itself is under the licence [Apache-2.0](LICENSE). It comes with the parts below, which are unchanged except for the paths by which programs find their libraries.
 libnftables also loads a small library of Kubus, which keeps its sets readable for earlier versions.
 lego is built without coloured logs and its providers for DNS and S3, and rclone without some backends and commands.
-containerd starts fewer processes to stop a container, and reads the list of mounts less often. Its shim uses one thread instead of four.
+containerd starts fewer processes to stop a container, and reads the list of mounts less often. Its shim runs Go code on one thread at a time instead of four.
 The manual has scripts and styles of Sphinx and Furo, adapted to work without a web server and to search for numbers.
 The folder `licenses` has the terms and authors of each. The table names only the main licence.
 
