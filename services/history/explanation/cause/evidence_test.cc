@@ -86,6 +86,11 @@ TEST(Clues, KeepTheLinesThatContinueAnError) {
   EXPECT_EQ(failure_lines("10.0.0.1 - - [28/Dec/2026] \"GET /errors HTTP/1.1\" 503 -\n"), "");
 }
 
+TEST(Clues, FindTheMessageInIndentedJson) {
+  EXPECT_EQ(last_error_in("{\n  \"msg\": \"Exec format error\",\n  \"level\": \"error\"\n}\n"),
+            R"("msg": "Exec format error",)");
+}
+
 TEST(Clues, SkipTheClosingWordsOfASupervisor) {
   EXPECT_EQ(last_error_in("OperationalError: no such role\n[ERROR] Worker exited with code 3\n"
                           "[ERROR] Shutting down: Master\n[ERROR] Worker failed to boot.\n"),

@@ -96,6 +96,12 @@ bool continues_error(std::string_view line) {
   return text.starts_with(">>>") || (!frame && !numbers_after(text, "line ").empty());
 }
 
+// Whether the line has the message of an error that is printed as indented JSON, as crun does.
+bool is_json_message(std::string_view line) {
+  std::string_view text = trimmed(line);
+  return text.starts_with("\"msg\":") || text.starts_with("\"message\":");
+}
+
 bool has_letter(std::string_view word) {
   return std::ranges::any_of(word, [](unsigned char c) { return std::isalpha(c); });
 }
@@ -226,8 +232,8 @@ std::string failure_lines(std::string_view output) {
   std::erase_if(lines, [&](std::string_view line) {
     bool indented = line.starts_with('\t') || line.starts_with("  ");
     bool is_remark = line.starts_with('(') && line.ends_with(')');
-    return line.empty() || (indented && !continues_error(line)) || is_remark ||
-           to_lower(line).starts_with("starting ") || has_any(line, kAccessLog);
+    return line.empty() || (indented && !continues_error(line) && !is_json_message(line)) ||
+           is_remark || to_lower(line).starts_with("starting ") || has_any(line, kAccessLog);
   });
   auto closes = [](std::string_view line) { return has_any(line, kClosingWords); };
   auto explains = [&](std::string_view line) {
