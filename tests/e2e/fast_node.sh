@@ -59,6 +59,11 @@ say "a container has its loopback interface, and inherits no file of the runtime
 expect LOOPBACK,UP inside first busybox ip link show lo
 equal "" inside first sh -c 'busybox ls -l /proc/1/fd | busybox grep -e ld.so -e crun || true'
 
+if [[ -d $bin/kubus-bundle ]]; then
+  say "the kernel doesn't spare a command when memory runs out"
+  equal 1000 inside first cat /proc/self/oom_score_adj
+fi
+
 say "Pods get the same HOME and devices as with runc"
 echo "root:x:0:0::/root:/bin/sh" >"$work/passwd"
 "$bin/kubus-image" --name kubus.local/passwd:1 --add /bin/busybox=/bin/busybox --add @busybox=/bin/sh --add "$work/passwd=/etc/passwd" -o "$work/passwd.tar"
@@ -68,6 +73,15 @@ run tun "securityContext: {capabilities: {add: [NET_ADMIN]}}, command: [sh, -c, 
 eventually 60 "home is (/)" on a kubus logs home
 [[ ! -c /dev/net/tun ]] || eventually 60 opened on a kubus logs tun
 on a kubus delete pod home tun >/dev/null
+
+say "mistakes in an image get advice"
+"$bin/kubus-image" --name kubus.local/ghost:1 --user ghost --add /bin/busybox=/bin/busybox --add "$work/passwd=/etc/passwd" -o "$work/ghost.tar"
+head -c 500000 "$work/ghost.tar" >"$work/cut.tar"
+refuse "damaged or incomplete" on a kubus image import "$work/cut.tar"
+on a kubus image import "$work/ghost.tar" >/dev/null
+image=kubus.local/ghost:1 run ghost "command: [/bin/busybox, 'true']"
+eventually 60 "lacks its USER" status_of ghost '.containerStatuses[0] | tostring'
+on a kubus delete pod ghost >/dev/null
 
 say "the second Pod needs no standard plugin, and gets the same network as the first"
 on a mount -t tmpfs none "$work/a/containerd/plugins/standard/"

@@ -111,6 +111,8 @@ void add_resources(const DesiredContainer& c, const ContainerStatus* last, const
 std::string with_advice(const std::string& message) {
   if (containerd_error::matches(message, containerd_error::kMemoryTooLow))
     return message + "; raise resources.limits.memory";
+  if (containerd_error::matches(message, containerd_error::kUserMissing))
+    return message + "; the image's /etc/passwd lacks its USER; set securityContext.runAsUser";
   if (containerd_error::matches(message, containerd_error::kProgramMissing))
     return message + "; check that the image contains the program in `command`";
   if (containerd_error::matches(message, containerd_error::kNotExecutable) ||

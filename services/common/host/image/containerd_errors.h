@@ -11,6 +11,8 @@ namespace kubus::containerd_error {
 
 inline constexpr const char* kStarting[] = {"server is not initialized yet"};
 inline constexpr const char* kImageMissing[] = {"not found"};
+inline constexpr const char* kArchiveDamaged[] = {"unexpected eof", "content digest"};
+inline constexpr const char* kUserMissing[] = {"no users found"};
 inline constexpr const char* kPullDenied[] = {
     "forbidden", "unauthorized", "authorization", "insufficient_scope", "denied", "no basic auth"};
 inline constexpr const char* kRegistryUntrusted[] = {"x509:"};

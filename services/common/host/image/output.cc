@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <sstream>
 
+#include "schemas/lib/base/strings.h"
+#include "services/common/host/image/containerd_errors.h"
+
 namespace kubus::agents {
 namespace {
 
@@ -28,6 +31,19 @@ std::vector<NamedImage> read_imported(const std::string& output) {
     out.push_back({name, digest.substr(1, end - 1)});
   }
   return out;
+}
+
+std::string read_refusal(const std::string& output) {
+  std::string out;
+  for (std::string_view line : split_text(output, '\n')) {
+    // The error continues the line of the step that has failed.
+    if (line.starts_with("unpacking "))
+      line.remove_prefix(std::min(line.find("ctr: "), line.size()));
+    if (line.empty() || line.starts_with("time=")) continue;
+    out.append(out.empty() ? "" : "; ").append(line);
+  }
+  const bool is_damaged = containerd_error::matches(out, containerd_error::kArchiveDamaged);
+  return is_damaged ? "the file is damaged or incomplete: " + out : out;
 }
 
 // Name, media type, digest, and more.

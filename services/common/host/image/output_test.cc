@@ -21,6 +21,14 @@ TEST(Output, NamesWhatAnArchiveContained) {
   EXPECT_EQ(images[1].name, "docker.io/library/db:2");
 }
 
+TEST(Output, GivesTheReasonOfARefusalInOneLine) {
+  EXPECT_EQ(read_refusal("time=\"now\" level=warning msg=\"DEPRECATION\"\n"
+                         "unpacking web:1 (sha256:6f7e)...ctr: unexpected EOF\n"),
+            "the file is damaged or incomplete: ctr: unexpected EOF");
+  EXPECT_EQ(read_refusal("cat: -: Is a directory\nctr: unrecognized image format\n"),
+            "cat: -: Is a directory; ctr: unrecognized image format");
+}
+
 TEST(Output, ReadsTheTableOfImages) {
   auto images = read_listed(
       "REF    TYPE    DIGEST    SIZE    PLATFORMS   LABELS\n"

@@ -66,7 +66,7 @@ Result<std::vector<NamedImage>> import_image(const std::string& socket,
   auto output = ctr_import(socket, archive_path);
   if (output) return read_imported(*output);
   if (output.error().code != Code::kBadRequest) return output.error();
-  return Error(Code::kBadRequest, archive_path + ": " + output.error().message);
+  return Error(Code::kBadRequest, archive_path + ": " + read_refusal(output.error().message));
 }
 
 Result<std::vector<NamedImage>> list_images(const std::string& socket) {
