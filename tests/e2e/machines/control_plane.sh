@@ -86,7 +86,7 @@ stop_writes
 check_writes a
 undelivered() { jq -r '.[].data.name' "$work/taken" | sort -u | comm -13 - <(sort "$work/acknowledged") | awk 'END { print ":" NR " undelivered" }'; }
 eventually 60 ":0 undelivered" undelivered
-wait $watch # it has ended regularly
+wait $watch || { say "FAILED: the watch didn't end regularly, but with curl's exit code $?"; exit 1; }
 refuse "" grep -ral battery-staple "$work"/[abc]/store
 expect consistent on b kubus store check
 as_user get events --field-selector involvedObject.name=n,reason=NodeNotReady 2>&1 | expect "No resources" cat
