@@ -42,6 +42,7 @@ std::string read_refusal(const std::string& output) {
     if (line.empty() || line.starts_with("time=")) continue;
     out.append(out.empty() ? "" : "; ").append(line);
   }
+  if (out.empty()) return "ctr has ended without a reason";
   const bool is_damaged = containerd_error::matches(out, containerd_error::kArchiveDamaged);
   return is_damaged ? "the file is damaged or incomplete: " + out : out;
 }

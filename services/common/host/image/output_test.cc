@@ -25,6 +25,7 @@ TEST(Output, GivesTheReasonOfARefusalInOneLine) {
   EXPECT_EQ(read_refusal("time=\"now\" level=warning msg=\"DEPRECATION\"\n"
                          "unpacking web:1 (sha256:6f7e)...ctr: unexpected EOF\n"),
             "the file is damaged or incomplete: ctr: unexpected EOF");
+  EXPECT_EQ(read_refusal("unpacking web:1 (sha256:6f7e)..."), "ctr has ended without a reason");
   EXPECT_EQ(read_refusal("cat: -: Is a directory\nctr: unrecognized image format\n"),
             "cat: -: Is a directory; ctr: unrecognized image format");
 }
