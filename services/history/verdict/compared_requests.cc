@@ -345,12 +345,17 @@ std::optional<Verdict> judge_old_pods(const Facts& facts, const RuleName& name,
                                       const RuleSamples& samples) {
   if (!facts.time_is_over || facts.follows_bad || !samples.after.empty()) return std::nullopt;
   auto has_served = [](const releases::PodLife& pod) { return pod.is_new && pod.first_ready != 0; };
+  auto is_left = [](const releases::PodLife& pod) { return !pod.is_new && pod.ending_since == 0; };
   bool is_stalled = false, has_rolled_out = false, calls_changed_backend = false;
   for (const auto& [key, subject] : facts.subjects) {
     const bool serves = std::ranges::any_of(subject.rollout.pods, has_served);
     // A rollout that advances shows soon whether the new Pods work.
     if (subject.tenure.taken || (serves && subject.rollout.is_under_way())) return std::nullopt;
-    is_stalled |= subject.rollout.is_under_way() && can_restart(*key.kind);
+    const bool stalls = subject.rollout.is_under_way() && can_restart(*key.kind);
+    // The callers of a workload whose Pods are gone fail for that reason, which a revert ends.
+    if (stalls && subject.before.serving > 0 && std::ranges::none_of(subject.rollout.pods, is_left))
+      return std::nullopt;
+    is_stalled |= stalls;
     has_rolled_out |= serves;
     calls_changed_backend |= !serves && !subject.watched.backends.empty();
   }

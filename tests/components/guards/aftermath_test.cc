@@ -77,6 +77,36 @@ TEST_F(GuardedSite, OldPodsThatAChangedServiceBreaksCauseARevert) {
   EXPECT_EQ(state(), "Reverted Problem") << status("message");
 }
 
+// The site fails as soon as a release has stopped the only Pod of its database.
+struct ReplacedDatabase : GuardedSite {
+  void replace_by(const char* new_behaviour) {
+    const char* recreate = R"("strategy":{"type":"Recreate"},)";
+    put({app("db", "db:1", recreate), service("db", "db"),
+         app("web", "web:1", "", "deployments", R"("env":[{"name":"HOST","value":"db:80"}],)")});
+    run(30);
+    behaviour["db:2"] = new_behaviour;
+    release({app("db", "db:2", recreate)}, R"("watchSeconds":20)");
+    run(2);
+    behaviour["web:1"] = "500";
+  }
+};
+
+TEST_F(ReplacedDatabase, IsRevertedIfItCrashes) {
+  replace_by("crash");
+  run(15);
+  crash("db");
+  run(60);
+  EXPECT_EQ(image("db"), "db:1") << status("message");
+}
+
+TEST_F(ReplacedDatabase, IsAwaitedIfItStartsSlowly) {
+  replace_by("60");
+  run(60);
+  behaviour.erase("web:1");
+  run(90);
+  EXPECT_EQ(state(), "Kept NoProblem") << status("message");
+}
+
 TEST_F(GuardedSite, ASlowRepairOfAnEarlierOutageIsAwaited) {
   behaviour = {{"web:1", "500"}, {"web:2", "60"}};
   run(30);

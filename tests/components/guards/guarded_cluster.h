@@ -77,7 +77,10 @@ struct GuardedCluster : GuardWorld {
   // The present Pods of the workload crash from now on, except for the first `spared`.
   void crash(const std::string& name, size_t spared = 0) {
     const auto all = pods(name);
-    for (size_t i = spared; i < all.size(); ++i) crashing_.insert(uid_of(all[i]));
+    for (size_t i = spared; i < all.size(); ++i) {
+      crashing_.insert(uid_of(all[i]));
+      reported_.erase(uid_of(all[i]));  // so a Pod that has crashed does so again
+    }
     report_pods();
   }
   std::vector<boost::json::value> pods(const std::string& app = "") {
