@@ -40,6 +40,7 @@ say "a running node gets a pool"
 refuse "needs a pool" kubus up --pool-sizes reserved
 refuse "takes limits or reserved" kubus up --pool 256Mi --pool-sizes some
 kubus up --pool 256Mi --pool-sizes reserved >/dev/null
+kubus get storageclass snapshots >/dev/null # the next command of a script can use the class
 started data 1
 volume=$(volume_of data)
 data=$pool/volumes/$volume

@@ -490,6 +490,9 @@ Status run(const Command& call) {
   Status s = restored ? keep_restored_schedule(layout) : Status();
   if (s) s = start_or_await(call, layout);
   if (!s || call.options.number("wait") == 0) return s;
+  if (Status usable = call.options.given("pool") ? wait_until_pool_is_usable(layout) : Status();
+      !usable)
+    note("claims can't use the pool yet: " + usable.error().message);
   if (Status added = add_restored_schedule(layout); !added)
     note("the backup's schedule isn't restored, so run this again: " + added.error().message);
   if (!restored) return {};

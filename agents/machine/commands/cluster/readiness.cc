@@ -18,6 +18,8 @@
 #include "services/common/host/node/pod_network/added_ranges.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/pool_room.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -112,6 +114,15 @@ class Readiness {
     return s;
   }
 
+  Status wait_for_pool() {
+    Status s = wait_for({&schema::builtin_kind("", "nodes"), "", config_.node},
+                        [](const Object& node) { return storage::pool_bytes(node) > 0; });
+    if (!s || config_.joined()) return s;  // a node may not read classes
+    return wait_for({&schema::builtin_kind("storage.k8s.io", "storageclasses"), "",
+                     std::string(storage::kSnapshotClass)},
+                    [](const Object&) { return true; });
+  }
+
  private:
   // A restored state can have a machine that had joined under this one's name. It could still act
   // as this node, and with WireGuard the store would accept only its address.
@@ -194,6 +205,15 @@ Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int s
   auto accepted = (*session)->await<Object>(
       [&](auto done) { report_release((*session)->client(), config.node, "", std::move(done)); });
   return accepted ? ready : Status(accepted.error());
+}
+
+Status wait_until_pool_is_usable(const Layout& layout) {
+  constexpr int kSeconds = 20;  // a running kubelet looks for a pool every five
+  auto config = read_config(layout);
+  if (!config) return config.error();
+  auto session = config->joined() ? open_as_node(layout, *config) : Session::open(layout);
+  if (!session) return session.error();
+  return Readiness(**session, *config, kSeconds).wait_for_pool();
 }
 
 }  // namespace kubus::machine::commands

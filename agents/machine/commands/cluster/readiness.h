@@ -12,6 +12,9 @@ namespace kubus::machine::commands {
 // and which components fail.
 Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int seconds);
 
+// Returns when this machine's Node reports a pool, so that claims can have the class `snapshots`.
+Status wait_until_pool_is_usable(const Layout& layout);
+
 bool is_ready_node(const Object& node);
 
 }  // namespace kubus::machine::commands
