@@ -59,7 +59,7 @@ app bob low "hostPort: 81"
 eventually 30 db get bob blog db.shop
 expect created site bob second
 admin delete -n bob ingress second >/dev/null
-equal "detect-databases exclusive-ports exclusive-hosts confine-namespaces unready-pods-early memory-limit-by-size" eval 'admin defaults | awk "/ 0.5.0 /{ print \$1 }" | xargs'
+equal "detect-databases exclusive-ports exclusive-hosts confine-namespaces unready-pods-early memory-limit-by-size keep-log-hours" eval 'admin defaults | awk "/ 0.5.0 /{ print \$1 }" | xargs'
 
 say "the cluster adopts the defaults, and confines a namespace"
 eventually 30 "" admin defaults --adopt

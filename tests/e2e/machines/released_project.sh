@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Three members and a node of 0.2.0 or 0.3.0 are upgraded while they run a Compose project, a Subscription and two Guards. No Pod
+# Three members and a node of 0.2.0 or later are upgraded while they run a Compose project, a Subscription and two Guards. No Pod
 # restarts, no request fails, the Subscription misses no change, and both Guards finish correctly.
-# usage: KUBUS_BIN=… released_project.sh DIR     where tests/release/released/build has built f0d876ce or 088b5a40
+# usage: KUBUS_BIN=… released_project.sh DIR     where tests/release/released/build has built f0d876ce, 088b5a40 or 5827a5c6
 old=$(realpath "${1:?"usage: $0 DIR"}")/build
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
